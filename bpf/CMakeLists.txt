@@ -26,6 +26,7 @@ nw_bpf_object(generic generic.bpf.c)
 nw_bpf_object(xdp_capture neuwerk.bpf.c -DNW_CAPTURES)
 nw_bpf_object(tc_capture generic.bpf.c -DNW_CAPTURES)
 nw_bpf_object(steer steer.bpf.c)
+nw_bpf_object(hold_syn hold_syn.bpf.c)
 
 file(GLOB path_tests CONFIGURE_DEPENDS path/*_test.cpp)
 if(path_tests AND NOT NW_FUZZ)
@@ -34,7 +35,7 @@ endif()
 
 # The object's bytes and its typed read-only data, for the one adapter that loads it.
 find_program(NW_BPFTOOL bpftool REQUIRED) # It is in /usr/sbin, which only root has in PATH.
-foreach(name neuwerk generic xdp_capture tc_capture steer)
+foreach(name neuwerk generic xdp_capture tc_capture steer hold_syn)
 	set(base ${CMAKE_BINARY_DIR}/bpf/${name})
 	add_custom_command(
 		OUTPUT ${base}.skel.h

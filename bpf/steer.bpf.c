@@ -2,10 +2,12 @@
 // Gives a new TCP connection from a data port to the proxy, unless it is addressed to that port.
 //
 // The kernel runs this program when it looks for a listener, so never for an established connection.
+#include "abi/held_syn.h"
 #include "maps.h"
 #include "own.h"
 
 enum { NW_FAMILY_IPV6 = 10 }; // AF_INET6
+enum { NW_LOOPBACK_NETWORK = 127 };
 
 // clang-format off
 struct { __uint(type, BPF_MAP_TYPE_SOCKMAP); __uint(max_entries, NW_LISTENER_SLOTS);
@@ -41,10 +43,30 @@ static __always_inline bool nw_assign(struct bpf_sk_lookup *ctx, __u32 slot)
 	return !error;
 }
 
+// The proxy releases a held SYN over loopback. The host's own connections there have a loopback address, or
+// the same address at both ends. Those to the address of another interface count as arriving on that
+// interface.
+static __always_inline bool nw_is_released_syn(struct bpf_sk_lookup *ctx)
+{
+	if (ctx->ingress_ifindex != NW_LOOPBACK_IFINDEX)
+		return false;
+	__u32 local = __builtin_bswap32(nw_load(&ctx->local_ip4)),
+	      remote = __builtin_bswap32(nw_load(&ctx->remote_ip4));
+	if (ctx->family != NW_FAMILY_IPV6)
+		return local != remote && local >> 24 != NW_LOOPBACK_NETWORK &&
+		       remote >> 24 != NW_LOOPBACK_NETWORK;
+	__u32 difference = 0;
+#pragma unroll
+	for (int i = 0; i < 4; i++)
+		difference |= nw_load(&ctx->local_ip6[i]) ^ nw_load(&ctx->remote_ip6[i]);
+	return difference && nw_load(&ctx->local_ip6[0]) && nw_load(&ctx->remote_ip6[0]);
+}
+
 SEC("sk_lookup")
 int nw_steer(struct bpf_sk_lookup *ctx)
 {
-	if (ctx->protocol != NW_PROTOCOL_TCP || !nw_is_data_port(ctx->ingress_ifindex))
+	if (ctx->protocol != NW_PROTOCOL_TCP ||
+	    !(nw_is_data_port(ctx->ingress_ifindex) || nw_is_released_syn(ctx)))
 		return SK_PASS;
 	__u32 is_ipv6 = ctx->family == NW_FAMILY_IPV6;
 	// Both addresses are read, or the compiler would select a pointer into ctx, which the verifier

@@ -25,6 +25,8 @@ ROOT = Path(__file__).resolve().parent.parent.parent
 NAMESPACE, DEBIAN_PYTHON = "nw-bench-proxy", "/usr/bin/python3"
 BEHIND_SQUID = "127.0.0.3"  # Squid learns the destination from NAT, so its clients connect to this address.
 LARGE_MB = 10
+DISTANT, DISTANT_MB, DISTANT_PORT = "HTTP/2 download, 100 ms away", 100, 8004
+ROUND_TRIP_MS, PATH_MB_PER_S = 100, 125
 PEER_SUCCESS_SHARE = 0.99  # Squid fails a rare connection. Such a request still counts for the peer.
 CIPHER = "TLS_AES_128_GCM_SHA256"
 NGINX_TLS = f"""ssl_ecdh_curve X25519; ssl_conf_command Ciphersuites {CIPHER}; ssl_session_tickets off; ssl_session_cache off;
@@ -73,6 +75,8 @@ class Bench:
         self.ca, self.public = Identity(folder), Identity(folder)
         self.leaf = self.ca.issue(lab.NAME)
         (folder / "large").write_bytes(os.urandom(LARGE_MB * 1_000_000))
+        (folder / "distant").write_bytes(bytes(DISTANT_MB * 1_000_000))
+        lab.start(hold, sys.executable, Path(__file__).with_name("delayed_relay.py"), DISTANT_PORT, lab.SERVER, 443, ROUND_TRIP_MS, PATH_MB_PER_S)
         small = f'return 200 "{"x" * 100}";'
         lab.start_nginx(hold, folder, f"""server {{ listen 443 ssl http2 backlog=1024; root {folder};
             {NGINX_TLS.format(self.public.issue(lab.NAME))}
@@ -81,6 +85,7 @@ class Bench:
                      "Squid": self.start_squid()}
         for port in (443, 8001, 8002, 3128):
             lab.eventually(lambda port=port: lab.accepts("127.0.0.1", port), f"port {port} is open")
+        lab.eventually(lambda: lab.accepts(lab.SERVER, DISTANT_PORT), "the relay listens")
 
     def start_engine(self):
         lab = self.lab
@@ -89,6 +94,7 @@ class Bench:
         host.policy(lab.rule("relayed", dst_cidrs=["127.0.0.4/32"]), lab.intercept("private", "deny", path={"prefix": ["/private"]}),
                     lab.intercept(host={"exact": [lab.NAME]}))
         ports = {False: host.forward(443), True: host.ask("forward", "127.0.0.4:443")}
+        self.distant_ways = {"neuwerk": f"127.0.0.1:{host.forward(DISTANT_PORT)}", "direct": f"{lab.SERVER}:{DISTANT_PORT}"}
         return host.process, lambda row: f"127.0.0.1:{ports[row.is_relayed]}"
 
     def start_nginx(self):
@@ -168,6 +174,14 @@ class Bench:
             shutdown_lifetime 0 seconds\n""")
         return self.lab.start(self.hold, "squid", "-N", "-n", "nwbench", "-f", path), lambda row: f"{BEHIND_SQUID}:443"
 
+    def download_mb_per_s(self, way: str) -> float:
+        words = ["curl", "-qsSf", "--noproxy", "*", "--cacert", (self.public if way == "direct" else self.ca).certificate, "-o", os.devnull,
+                 "-w", "%{http_version} %{time_total}", "--connect-to", f"::{self.distant_ways[way]}", f"https://{self.lab.NAME}/distant"]
+        version, seconds = subprocess.check_output(words, text=True).split()
+        if version != "2":
+            sys.exit(f"bench: the download used HTTP/{version}")
+        return DISTANT_MB / float(seconds)
+
     def measure(self, name: str, row: Row, scale: float) -> float:
         process, address_for = self.ways[name]
         count = max(int(row.count * scale), 16)
@@ -198,6 +212,7 @@ def run(options: argparse.Namespace) -> int:
                 names = list(samples[row.title])
                 for name in names[number % len(names):] + names[:number % len(names)]:
                     samples[row.title][name].append(bench.measure(name, row, options.scale))
+        distant = {way: [bench.download_mb_per_s(way) for _ in range(options.rounds)] for way in bench.distant_ways if options.only in DISTANT}
     print(f"{'per CPU-second':22}" + "".join(f"{name:>10}" for name in bench.ways))
     for row in rows:
         medians = {name: chart.figure(statistics.median(values)) for name, values in samples[row.title].items()}
@@ -207,7 +222,12 @@ def run(options: argparse.Namespace) -> int:
         for peer, goal in row.goals.items():
             ratios = [ours / theirs for ours, theirs in zip(samples[row.title]["neuwerk"], samples[row.title][peer], strict=True)]
             holds &= chart.say_goal(f"{row.title}, neuwerk / {peer}", statistics.median(ratios), at_least=goal)
-    chart.write(options, [chart.Chart(row.title, f"{row.unit} per CPU-second", samples[row.title], False) for row in rows])
+    charts = [chart.Chart(row.title, f"{row.unit} per CPU-second", samples[row.title], False) for row in rows]
+    if distant:
+        ours, direct = map(statistics.median, distant.values())
+        holds &= chart.say_goal(f"{DISTANT}, neuwerk / direct ({direct:.0f} MB/s)", ours / direct, at_least=0.8)
+        charts.append(chart.Chart(DISTANT, "MB per second", distant, False))
+    chart.write(options, charts)
     return 0 if holds else 1
 
 

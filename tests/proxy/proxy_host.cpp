@@ -162,7 +162,7 @@ private:
 
 	void report(const proxy::Report &report)
 	{
-		if (is_quiet_ && report.verdict.reason == inspection::Reason::none)
+		if ((is_quiet_ || report.is_repeated) && report.verdict.reason == inspection::Reason::none)
 			return;
 		const auto current = loaded();
 		print(boost::json::serialize(boost::json::object{
@@ -175,12 +175,14 @@ private:
 			{"path", report.path}}));
 	}
 
-	Result<std::vector<Address>> resolve(const std::string &name)
+	proxy::Resolution resolve(const std::string &name)
 	{
 		const std::scoped_lock lock(mutex_);
 		if (!names_.contains(name))
-			return fail(ErrorKind::not_found, text(name, " does not exist"));
-		return names_[name];
+			return {.problem = text(name, " does not exist"), .is_allowed = true};
+		if (names_[name].empty())
+			return {.denial = nw_decision{.group = NW_NO_GROUP, .rule = NW_NO_RULE}};
+		return {names_[name]};
 	}
 
 	std::string add_name(const std::string &name, std::istream &addresses)

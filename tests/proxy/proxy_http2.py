@@ -22,6 +22,7 @@ class Reply:
 class Http2Client:
     def __init__(self, connection: socket.socket) -> None:
         self.socket, self.replies, self.goaway = connection, collections.defaultdict(Reply), None
+        self.answered_pings = []
         self.paused = set()  # streams whose window is not opened again
         self.h2 = h2.connection.H2Connection(h2.config.H2Configuration(header_encoding="utf-8", validate_outbound_headers=False))
         self.h2.initiate_connection()
@@ -50,6 +51,8 @@ class Http2Client:
                     reply.body += event.data
                     if event.stream_id not in self.paused:
                         self.h2.acknowledge_received_data(event.flow_controlled_length, event.stream_id)
+                case h2.events.PingAckReceived():
+                    self.answered_pings.append(event.ping_data)
                 case h2.events.StreamEnded():
                     reply.has_ended = True
                 case h2.events.StreamReset():

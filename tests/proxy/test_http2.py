@@ -8,7 +8,10 @@ import threading
 import unittest
 
 import grpc
+import h2.config
+import h2.connection
 import h2.errors
+import h2.events
 import websockets
 
 from lab.h2spec import h2spec_program
@@ -19,6 +22,27 @@ from proxy_http2 import Http2Client
 class Http2(EngineTest):
     def client(self, port: int) -> Http2Client:
         return Http2Client(self.secure(port, context=self.client_context(None, "h2")))
+
+    def test_the_server_may_send_what_the_client_accepts_and_one_mib_more(self):
+        def answer_with_window(connection):
+            server = h2.connection.H2Connection(h2.config.H2Configuration(client_side=False))
+            server.initiate_connection()
+            while data := connection.recv(65536):
+                for event in server.receive_data(data):
+                    if isinstance(event, h2.events.RequestReceived):
+                        server.send_headers(event.stream_id, [(":status", "200"), ("mib", str(round(server.local_flow_control_window(1) / 2**20)))])
+                connection.sendall(server.data_to_send())
+        context = self.server_context()
+        context.set_alpn_protocols(["h2"])
+        for accepted_mib, granted_mib in ((4, 5), (24, 25), (1000, 33)):
+            client = self.client(self.origin(answer_with_window, context)[1])
+            for stream in (None, client.open("/")):
+                client.h2.increment_flow_control_window(accepted_mib << 20, stream)
+            for stream in (1, 3):
+                while not client.replies[stream].headers:
+                    client.read()
+                client.open("/")
+            self.assertEqual(client.replies[3].headers["mib"], str(granted_mib))
 
     def test_a_denial_ends_only_its_stream(self):
         self.host.policy(intercept(path={"prefix": ["/docs/"]}))

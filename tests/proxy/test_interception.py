@@ -24,7 +24,6 @@ class HttpRules(EngineTest):
                     denial = self.reported("policy")
                     self.assertEqual((denial["method"], denial["path"], denial["name"]), (method, path, NAME))
                     self.assertEqual(denial["rule"], by)
-                self.reported("none")  # the request for the secret
         self.assertEqual([self.host.count(name) for name in ("intercepted", "leaves_made", "denied_requests")], [8, 1, 6])
 
     def test_a_rule_on_the_host_header_applies_in_both_versions(self):
@@ -54,7 +53,7 @@ class HttpRules(EngineTest):
     def test_path_spellings_are_refused_and_an_encoded_slash_passes(self):
         self.host.policy(intercept("private", "deny", path={"prefix": ["/private"]}), intercept())
         origin, port = self.tls_origin()
-        for path in ("/a/../private", "//private", "/%2e/private", "/a/%2e%2e/private", "/a/..;/private", "/%zz"):
+        for path in ("/a/../private", "//private", "/%2e/private", "/a/%2e%2e/private", "/a/..;/private", "/%u0070rivate"):
             self.assert_reset(self.secure(port), request(path))
             self.assertEqual(self.reported("bad_path")["path"], path)
         for path in ("/%70rivate", "/./private", f"https://{NAME}/private"):
@@ -177,7 +176,14 @@ class WhatInterceptionBreaks(EngineTest):
     def test_a_pinned_key_is_reported(self):
         done = self.curl(self.tls_origin()[1], "/", "--pinnedpubkey", "sha256//" + "A" * 43 + "=")
         self.assertEqual(done.returncode, 90)
-        self.assertIn(self.ADVICE, self.reported("client_rejects_ca")["detail"])
+        self.assertIn(self.ADVICE, self.reported("no_request")["detail"])
+
+    def test_the_spare_connection_of_a_healthy_client_is_not_reported(self):
+        port = self.tls_origin()[1]
+        self.assert_passes(self.secure(port))
+        self.secure(port).close()
+        eventually(lambda: self.host.count("open_connections") == 1, "the spare one has ended")
+        self.assertEqual(self.denials(), [])
 
     def test_a_client_certificate_needs_an_sni_rule(self):
         for newest in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):

@@ -189,10 +189,17 @@ class PlainHttp(EngineTest):
         self.assertEqual(self.reported("policy")["name"], "other.test")
         self.assertEqual(len(origin.requests), 1)
 
-    def test_under_http_rules_only_websocket_is_offered(self):
-        self.host.policy(intercept())
-        answer = self.exchange(self.connect(self.origin()[1]), request("/", "Upgrade: custom-protocol", "Connection: upgrade"))
-        self.assertEqual(answer, response(request()))
+    def test_another_upgrade_needs_a_rule_that_names_it_or_allows_every_request(self):
+        asked, get = request("/", "Upgrade: SPDY/3.1", "Connection: upgrade"), intercept(methods=["GET"])
+        no_post = intercept("no-post", "deny", methods=["POST"])
+        for rules, passes, is_reported in (([intercept()], True, False), ([get], False, True), ([no_post, intercept()], False, True),
+                                           ([no_post, intercept(headers={"exact": {"upgrade": ["SPDY/3.1"]}})], True, False),
+                                           ([get | {"mode": "audit"}], True, True)):
+            self.host.policy(*rules)
+            self.assertEqual(self.exchange(self.connect(self.origin()[1]), asked), response(asked if passes else request()), rules)
+            if is_reported:
+                self.assertEqual(self.reported("upgrade_removed")["allowed"], passes)
+            self.assertEqual(self.denials(), [])
 
     def test_each_stream_of_h2c_with_prior_knowledge_is_checked(self):
         port = free_port()
@@ -244,16 +251,46 @@ class ExplicitPort(EngineTest):
             self.assertEqual(self.exchange(client, sent), response(request("/?a", host=host)))
         self.assertEqual((len(first.peers), len(second.peers)), (2, 1))
 
-    def test_the_server_name_must_equal_the_connect_name(self):
+    def test_the_server_name_in_a_tunnel_must_be_allowed_too(self):
         """github/gh-aw-firewall#8878"""
         self.host.policy(rule("both", hosts=[NAME, "other.test"]))
         received = []
         origin = self.origin(lambda connection: received.append(connection.recv(1)))[0]
+        self.assertRaises(OSError, self.secure, self.tunnel(f"{NAME}:{origin.port}"), "denied.test")
+        self.assertEqual(self.reported("policy")["name"], "denied.test")
         for name in ("other.test", SERVER):
-            self.assertRaises(OSError, self.secure, self.tunnel(f"{NAME}:{origin.port}"), name)
-            self.reported("host_mismatch")
+            self.assert_passes(self.secure(self.tunnel(f"{NAME}:{self.tls_origin()[0].port}"), name, self.client_context(self.public)))
         self.assertIn(b" 421 ", self.exchange(self.tunnel(f"{NAME}:{origin.port}"), request(host="other.test")))
         self.assertFalse(any(received))
+
+    def test_another_server_name_does_not_lift_the_http_rules_of_the_connect_name(self):
+        self.host.policy(intercept("no-post", "deny", host={"exact": [NAME]}, methods=["POST"]), rule("rest"))
+        client = self.secure(self.tunnel(f"{NAME}:{self.tls_origin()[0].port}"), "other.test")
+        for host in (NAME, "other.test"):
+            self.assert_passes(client, request(host=host))
+        self.assertIn(b"rule: g/no-post", self.exchange(client, request(host="other.test", method="POST")))
+
+    def test_a_tunnel_to_an_address_is_decided_by_its_server_name(self):
+        self.host.policy(rule("named", tls={"sni": [NAME]}))
+        target, context = f"{SERVER}:{self.tls_origin()[0].port}", self.client_context(self.public)
+        self.assert_passes(self.secure(self.tunnel(target), NAME, context))
+        self.assertRaises(OSError, self.secure, self.tunnel(target), "other.test", context)
+
+    def test_an_https_url_is_fetched_from_a_verified_server_under_the_http_rules(self):
+        self.host.policy(intercept(methods=["GET"]))
+        origin, client = self.tls_origin()[0], self.connect(self.port)
+        for _ in range(2):
+            self.assertEqual(self.exchange(client, request(f"https://{NAME}:{origin.port}/a")), response(request("/a")))
+        self.assertIn(b" 403 ", self.exchange(client, request(f"https://{NAME}:{origin.port}/a", method="POST")))
+        self.assertEqual((len(origin.peers), len(origin.requests)), (1, 2))
+        misnamed = self.origin(context=self.server_context(self.public.issue("other.test")))[0]
+        self.assertIn(b"bad_certificate", self.exchange(self.connect(self.port), request(f"https://{NAME}:{misnamed.port}/")))
+
+    def test_a_bad_request_is_not_reported_under_the_host_of_the_one_before(self):
+        client = self.connect(self.port)
+        self.exchange(client, request(f"http://{NAME}:{self.origin()[0].port}/"))
+        self.exchange(client, request("/", host="other.test"))
+        self.assertEqual(self.reported("bad_request")["name"], "other.test")
 
     def test_a_hello_may_follow_connect_at_once(self):
         origin = self.origin(echo)[0]

@@ -1,5 +1,7 @@
 """The proxy fails closed, outlives neuwerkd, and leaves nothing behind."""
 import contextlib
+import mmap
+import re
 import os
 import shutil
 from pathlib import Path
@@ -7,6 +9,8 @@ from pathlib import Path
 from lab.appliance import eventually, main, rule
 from lab.service import FAR6, ServiceTest, request
 from lab.service_cases.lifecycle import ALL, FailsClosed
+
+RING_BUFFER, SOCKET_FILTER = "map_type:\t27", "prog_type:\t1"
 
 
 class Lifecycle(FailsClosed, ServiceTest):
@@ -19,8 +23,10 @@ class Lifecycle(FailsClosed, ServiceTest):
                 status = dict(line.split(":\t") for line in (thread / "status").read_text().splitlines() if ":\t" in line)
                 self.assertEqual((int(status["CapPrm"], 16), int(status["CapEff"], 16), status["NoNewPrivs"]), (0, 0, "1"))
                 self.assertNotIn("0", status["Uid"].split() + status["Gid"].split())
-        self.assertEqual({line.split()[1] for line in (process / "maps").read_text().splitlines() if "bpf-map" in line}, {"r--s"})
-        self.assertEqual([fd for fd in (process / "fd").iterdir() if "bpf" in str(fd.resolve())], [])
+        writable = [line.split()[0].split("-") for line in (process / "maps").read_text().splitlines() if "bpf-map" in line and " r--s " not in line]
+        self.assertEqual([int(end, 16) - int(begin, 16) for begin, end in writable], [mmap.PAGESIZE], "only its position in the ring of SYNs")
+        described = "".join((process / "fdinfo" / fd.name).read_text() for fd in (process / "fd").iterdir() if "bpf" in str(fd.resolve()))
+        self.assertEqual(set(re.findall(r"(?:map|prog|link)_type:\s+\w+", described)), {RING_BUFFER, SOCKET_FILTER})
 
     def test_a_killed_proxy_is_restarted_with_its_ca(self):
         before, restarts = self.proxy_pid(), self.metric("proxy_restarts_total")

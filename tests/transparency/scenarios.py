@@ -5,10 +5,11 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from lab.origins import CHUNK
+from lab.proxy_lab import read_until
 from lab.service import HTTP, HTTPS, NAME
+from lab.squid import PORT
 from servers import RESPONSES, address_of, digest
 
-TIMEOUT_S = 20
 HOST = f"Host: {NAME}\r\n".encode()
 GET = b"GET / HTTP/1.1\r\n" + HOST + b"\r\n"
 UPGRADE = b"GET / HTTP/1.1\r\n" + HOST + b"Connection: Upgrade\r\nUpgrade: echo\r\n\r\n"
@@ -20,12 +21,28 @@ class Scenario(NamedTuple):
     reaches_server: bool = True
 
 
+def name_of(roles):
+    """A proxy finds the addresses of these roles under this name."""
+    return f"{'-'.join(roles)}.origin.test"
+
+
+def dial(test, address, port):
+    if not test.explicit:
+        return test.dial(port, address, test.patience_s)
+    connection = test.dial(PORT, test.explicit, test.patience_s)
+    connection.sendall(f"CONNECT {f'[{address}]' if ':' in address else address}:{port} HTTP/1.1\r\n\r\n".encode())
+    if b" 200 " not in read_until(connection, b"\r\n\r\n"):
+        raise ConnectionRefusedError
+    return connection
+
+
 def curl(path, *options, roles=("web",), upload=b""):
     def run(test, family, port):
         addresses = ",".join(address_of(role, 4) if family == 4 else f"[{address_of(role, 6)}]" for role in roles)
-        words = test.client.command("env", "-i", "curl", "-q", "-s", "-m", TIMEOUT_S, "--cacert", test.trusted, "--resolve",
+        words = test.client.command("env", "-i", "curl", "-q", "-s", "-m", test.patience_s, "--cacert", test.trusted, "--resolve",
                                     f"{NAME}:{port}:{addresses}", "-w", "%{stderr}%{http_code} %{num_connects} ", *options,
-                                    f"{'http' if port == HTTP else 'https'}://{NAME}/{path}")
+                                    *["-x", f"[{test.explicit}]:{PORT}" if family == 6 else f"{test.explicit}:{PORT}"] * bool(test.explicit),
+                                    f"{'http' if port == HTTP else 'https'}://{name_of(roles) if test.explicit else NAME}/{path}")
         done = subprocess.run(words, input=upload, capture_output=True)
         return done.returncode, done.stderr, digest(done.stdout)
     return Scenario(run, reaches_server="web" in roles)
@@ -36,7 +53,7 @@ def dialogue(role, *steps):
     def run(test, family, port):
         received = b""
         try:
-            with test.dial(port, address_of(role, family), TIMEOUT_S) as connection, connection.makefile("rb") as stream:
+            with dial(test, address_of(role, family), port) as connection, connection.makefile("rb") as stream:
                 connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 for step in steps:
                     if isinstance(step, int):
@@ -55,7 +72,7 @@ def datagram_bursts(test, family, port):
     target, kind = (address_of("web", family), port), socket.AF_INET if family == 4 else socket.AF_INET6
     seen = set()
     with test.appliance.internet.socket(socket.SOCK_DGRAM, target, kind) as server:
-        server.settimeout(TIMEOUT_S)
+        server.settimeout(test.patience_s)
         for _ in range(20):
             with test.client.socket(socket.SOCK_DGRAM, family=kind) as client:
                 for number in range(100):
@@ -76,6 +93,9 @@ SCENARIOS = {
     "no Host": curl("", "--http1.0", "--no-alpn", "-H", "Host:"),
     "declined upgrade": curl("[1-2]", "--http2"),
     "large cookie": curl("", "-H", "Cookie: " + "a" * 70_000),
+    "length twice": curl("", "-d", "a", *2 * ["-H", "Content-Length: 1"]),
+    "blank in the target": curl("", "--request-target", "/a b"),
+    "raw UTF-8": curl("?q=bücher", "-H", "X-Name: bücher"),
     "second address": curl("", roles=("refused", "web")),
     "silent server": curl("", "--connect-timeout", 0.3, "-m", 2, roles=("silent",)),
     "port check": dialogue("refused"),

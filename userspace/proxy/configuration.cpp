@@ -1,12 +1,14 @@
 // Sets up OpenSSL for the handshakes with clients and servers, whatever the system's configuration prefers.
 #include "proxy/configuration.h"
 
+#include "policy/hosts/hosts.h"
 #include "proxy/leaves.h"
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
+#include <algorithm>
 #include <ctime>
 
 namespace neuwerk::proxy {
@@ -41,6 +43,24 @@ int note_certificate_request(SSL *ssl, X509 **, EVP_PKEY **)
 	return 0;
 }
 
+void note_renegotiation(const SSL *ssl, int event, int alert)
+{
+	if (event == SSL_CB_WRITE_ALERT && (alert & 0xff) == SSL_AD_NO_RENEGOTIATION)
+		stream_of(ssl).has_refused_renegotiation = true;
+}
+
+// An anchor need not be a root. Returns false if a text has no certificate.
+bool add_anchors(X509_STORE *store, std::span<const std::string> pems)
+{
+	X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
+	return std::ranges::all_of(pems, [&](const std::string &pem) {
+		const std::vector<Owned<X509>> anchors = inspection::certificates_in(pem);
+		for (const Owned<X509> &anchor : anchors)
+			X509_STORE_add_cert(store, anchor.get());
+		return !anchors.empty();
+	});
+}
+
 Owned<SSL_CTX> new_context(const SSL_METHOD *method)
 {
 	Owned<SSL_CTX> made(SSL_CTX_new(method));
@@ -56,6 +76,7 @@ Owned<SSL_CTX> new_context(const SSL_METHOD *method)
 					     SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
 	SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
 	SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+	SSL_CTX_set_info_callback(context, note_renegotiation);
 	SSL_CTX_set_num_tickets(context, 0);
 	SSL_CTX_set_read_ahead(context, 1);
 	SSL_CTX_set_default_read_buffer_len(context, read_ahead_bytes);
@@ -106,23 +127,26 @@ struct Configuration::Contexts {
 		return {};
 	}
 
-	Result<> load_trust(const Settings &settings) const
+	// The store of a host reads the system's CAs from their directory on demand, because the bundle is
+	// large.
+	Result<> load_trust(const Settings &settings)
 	{
-		X509_STORE *store = SSL_CTX_get_cert_store(to_servers.get());
-		for (const std::string &pem : settings.upstream_ca_pem) {
-			const std::vector<Owned<X509>> anchors = inspection::certificates_in(pem);
-			if (anchors.empty())
-				return bad_settings(
-					"CAs for servers: one is not a certificate in PEM format");
-			for (const Owned<X509> &anchor : anchors)
-				X509_STORE_add_cert(store, anchor.get());
+		X509_STORE *common = SSL_CTX_get_cert_store(to_servers.get());
+		X509_STORE_set_default_paths(common);
+		bool is_valid = add_anchors(common, settings.upstream_ca_pem);
+		for (const HostCa &each : settings.host_cas) {
+			X509_STORE *store = host_stores.emplace_back(X509_STORE_new()).get();
+			X509_LOOKUP_add_dir(X509_STORE_add_lookup(store, X509_LOOKUP_hash_dir()), nullptr,
+					    X509_FILETYPE_DEFAULT);
+			is_valid &= add_anchors(store, settings.upstream_ca_pem) &&
+				    add_anchors(store, {&each.pem, 1});
 		}
-		X509_STORE_set_default_paths(store);
-		X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN); // An anchor need not be a root.
 		ERR_clear_error();
-		return {};
+		return is_valid ? Result<>()
+				: bad_settings("CAs for servers: one is not a certificate in PEM format");
 	}
 
+	std::vector<Owned<X509_STORE>> host_stores; // by Settings::host_cas
 	Owned<SSL_CTX> to_clients = new_context(TLS_server_method()),
 		       to_servers = new_context(TLS_client_method());
 	Owned<STACK_OF(X509)> issuers{sk_X509_new_null()}; // sent after each leaf
@@ -141,9 +165,8 @@ Configuration::~Configuration() = default;
 Result<std::shared_ptr<const Configuration>> Configuration::of(Settings settings)
 {
 	auto made = std::make_shared<Configuration>(std::move(settings));
-	if (made->settings_.ca_chain_pem.empty())
-		return made;
-	Result<> loaded = made->contexts_->load_ca(made->settings_);
+	Result<> loaded =
+		made->settings_.ca_chain_pem.empty() ? Result<>() : made->contexts_->load_ca(made->settings_);
 	made->settings_.ca_key_pem.clear();
 	if (loaded && made->settings_.verifies_upstream)
 		loaded = made->contexts_->load_trust(made->settings_);
@@ -157,6 +180,17 @@ bool Configuration::has_valid_ca() const
 	return contexts_->leaves && contexts_->leaves->is_ca_valid(std::time(nullptr));
 }
 
+Result<Hop> Configuration::hop_to_parent(std::string_view authority) const
+{
+	if (!settings_.parent)
+		return fail(ErrorKind::unavailable, "the parent proxy has just been removed");
+	return ParentHandshake::make(*settings_.parent, parent_turn_, authority)
+		.map([](std::unique_ptr<ParentHandshake> &&parent) {
+			const Endpoint endpoint = parent->endpoint;
+			return Hop{endpoint, std::move(parent)};
+		});
+}
+
 std::unique_ptr<TlsStream> Configuration::stream_to_server(Wire &wire, const std::string &name,
 							   const Address &address,
 							   std::string_view alpn) const
@@ -165,6 +199,13 @@ std::unique_ptr<TlsStream> Configuration::stream_to_server(Wire &wire, const std
 	auto stream = std::make_unique<TlsStream>(ssl, wire);
 	SSL_set_connect_state(ssl);
 	SSL_set_verify(ssl, settings_.verifies_upstream ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, nullptr);
+	for (std::size_t i = 0; i < contexts_->host_stores.size() && !name.empty(); i++)
+		if (std::ranges::any_of(settings_.host_cas[i].hosts, [&](const std::string &entry) {
+			    return hosts::covers(entry, name);
+		    })) {
+			SSL_set1_verify_cert_store(ssl, contexts_->host_stores[i].get());
+			break;
+		}
 	SSL_set_hostflags(ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
 	const auto address_bytes = std::span(address.bytes()).last(address.bit_count() / 8);
 	const bool is_named =

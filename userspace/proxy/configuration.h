@@ -1,7 +1,7 @@
 // Holds the settings in the form that connections use: TLS contexts and the CA.
 #pragma once
 
-#include "proxy/tls_stream.h"
+#include "proxy/peer.h"
 
 namespace neuwerk::proxy {
 
@@ -17,6 +17,9 @@ public:
 		return settings_;
 	}
 	[[nodiscard]] bool has_valid_ca() const;
+
+	// The parent is asked for a tunnel to `authority`, unless that is empty.
+	[[nodiscard]] Result<Hop> hop_to_parent(std::string_view authority) const;
 
 	// Verifies the server for `name`, or for its address without one.
 	[[nodiscard]] std::unique_ptr<TlsStream> stream_to_server(Wire &wire, const std::string &name,
@@ -35,6 +38,7 @@ private:
 	struct Contexts;
 	Settings settings_;
 	std::unique_ptr<Contexts> contexts_;
+	ParentHandshake::Turn parent_turn_ = std::make_shared<std::atomic<std::size_t>>();
 };
 
 } // namespace neuwerk::proxy

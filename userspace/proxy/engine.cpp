@@ -1,6 +1,7 @@
 // Starts the threads, and gives each new connection to the next one.
 #include "proxy/engine.h"
 
+#include "proxy/early_connections.h"
 #include "proxy/listeners.h"
 #include "proxy/session.h"
 
@@ -12,11 +13,18 @@ public:
 	{
 		for (unsigned i = 0; i < count; i++)
 			all.push_back(std::make_unique<Worker>(shared, count));
-		listeners.emplace(all.front()->loop(),
-				  [this](Fd client, std::optional<Endpoint> destination) {
-					  serve(std::move(client), destination);
-				  });
-		all.front()->start([this] { listeners->resume(); });
+		listeners.emplace(all.front()->loop(), [this](Fd client,
+							      std::optional<Endpoint> destination) {
+			const auto source =
+				early && destination ? remote_endpoint(client.get()) : std::nullopt;
+			serve(std::move(client), destination,
+			      source && destination ? early->take(*source, *destination) : OpenConnection());
+		});
+		all.front()->start([this] {
+			listeners->resume();
+			if (early)
+				early->expire();
+		});
 		for (unsigned i = 1; i < count; i++)
 			all[i]->start([] {});
 	}
@@ -32,17 +40,19 @@ public:
 		return *all[turn_.fetch_add(1, std::memory_order_relaxed) % all.size()];
 	}
 
-	void serve(Fd client, const std::optional<Endpoint> &destination)
+	void serve(Fd client, const std::optional<Endpoint> &destination, OpenConnection server = {})
 	{
 		Worker &worker = next();
-		worker.post([&worker, fd = std::make_shared<Fd>(std::move(client)), destination] {
-			Session::serve(worker, std::move(*fd), destination);
+		worker.post([&worker, fd = std::make_shared<Fd>(std::move(client)), destination,
+			     made = std::make_shared<OpenConnection>(std::move(server))] {
+			Session::serve(worker, std::move(*fd), destination, std::move(*made));
 		});
 	}
 
 	Shared shared;
 	std::vector<std::unique_ptr<Worker>> all;
-	std::optional<Listeners> listeners; // on the first worker
+	std::optional<Listeners> listeners;      // on the first worker
+	std::unique_ptr<EarlyConnections> early; // too
 
 private:
 	std::atomic<std::size_t> turn_ = 0;
@@ -77,6 +87,13 @@ void Engine::listen(ListenerKind kind, std::vector<Fd> listeners)
 	});
 }
 
+void Engine::connect_first(std::shared_ptr<SynSource> syns)
+{
+	workers_->all.front()->post([&workers = *workers_, syns = std::move(syns)] {
+		workers.early = std::make_unique<EarlyConnections>(*workers.all.front(), syns);
+	});
+}
+
 void Engine::serve(Fd client, const Endpoint &destination)
 {
 	workers_->serve(std::move(client), destination);
@@ -85,7 +102,7 @@ void Engine::serve(Fd client, const Endpoint &destination)
 void Engine::probe(const inspection::Connection &connection, Probed done)
 {
 	workers_->shared.probes.ask(
-		workers_->next(), connection,
+		workers_->next(), connection, std::nullopt,
 		[done = std::move(done)](const ProbeResult &result) { done(result.certificate); });
 }
 

@@ -19,14 +19,30 @@ namespace neuwerk::proxy {
 class Flows;
 struct FlowRecord;
 
+// CAs that count only for some servers.
+struct HostCa {
+	std::vector<std::string> hosts; // entries as in match.hosts
+	std::string pem;
+};
+
+struct Parent {
+	std::vector<Endpoint> endpoints = {}; // none: connections fail
+	std::string authorization = {};       // the value of Proxy-Authorization; empty: none
+	std::vector<std::string> except_hosts = {};
+	std::vector<Network> except_networks = {};
+};
+
 struct Settings {
 	// The certificate that signs leaves, then the certificates that clients need besides their root.
 	// Empty: there is no CA, and connections that a rule intercepts are reset.
 	std::string ca_chain_pem = {}, ca_key_pem = {};
 	bool verifies_upstream = true;
 	std::vector<std::string> upstream_ca_pem = {}; // trusted besides the system's CAs
-	bool answers_forbidden = false;                // A denied request gets a 403 instead of a reset.
-	std::string egress_device = {};                // of upstream sockets; empty: any
+	std::vector<HostCa> host_cas = {};
+	std::optional<Parent> parent = {};
+	bool logs_requests = false, logs_queries = false;
+	bool answers_forbidden = false; // A denied request gets a 403 instead of a reset.
+	std::string egress_device = {}; // of upstream sockets; empty: any
 	std::optional<Address> source_ipv4 = {}, source_ipv6 = {};
 	std::vector<Address> own_addresses = {}; // never a destination
 	bool allows_loopback = false;            // as a destination; only tests set it
@@ -37,6 +53,9 @@ struct Settings {
 	std::uint16_t kernel_port_count = UINT16_MAX;
 	// Excludes some of the source ports. It is called from every thread, and may be empty.
 	std::function<bool(const Endpoint &source, const Endpoint &server)> is_used_by_snat = {};
+	// Internal servers are reached through these devices, without NAT and without the parent.
+	std::vector<std::string> inside_devices = {};
+	std::function<bool(const Address &)> is_internal = [](const Address &) { return false; };
 };
 
 // The longest network that contains an address decides.
@@ -51,16 +70,53 @@ struct Report {
 	const inspection::Verdict &verdict; // The engine's own refusals have the decision that led to them.
 	std::uint32_t generation;
 	std::string_view method = {}, path = {}; // empty for a whole connection; the path has no query
+	bool is_repeated = false; // An earlier request of this connection was allowed for this name.
+};
+
+// One request or tunnel that has ended, for the access log.
+struct RequestRecord {
+	const model::Packet &packet;
+	std::string_view method, host, path, query;
+	unsigned status; // 0: the client got no response
+	std::uint64_t bytes_out, bytes_in;
+	Duration duration;
+	bool is_refused;
+	inspection::Reason reason;
+	std::uint32_t generation;
+	nw_decision decision;
+};
+
+// What a client may know of a name.
+struct Resolution {
+	std::vector<Address> addresses = {};
+	std::string problem = {};               // why there is no address
+	bool is_allowed = false;                // by the policy, also if the name has no address
+	std::optional<nw_decision> denial = {}; // with the group and rule
+};
+
+// A client's first segment, which the listener has not seen yet.
+struct HeldSyn {
+	Endpoint client, server;
+	std::string header; // of TCP, with its options
+};
+
+// Holds the SYNs of the transparent listeners. One thread uses it.
+class SynSource {
+public:
+	virtual ~SynSource() = default;
+	[[nodiscard]] virtual int fd() const = 0; // readable while take() has something
+	[[nodiscard]] virtual std::vector<HeldSyn> take() = 0;
+	virtual void release(const HeldSyn &syn) = 0; // to the listener
+	virtual void reset(const HeldSyn &syn) = 0;
 };
 
 // All functions are called from every thread of the engine, and must not block.
 struct Dependencies {
 	std::function<inspection::Selection(const inspection::Connection &, bool is_granted)> select;
 	std::function<std::uint32_t()> generation;
-	// Gets every denial and audited denial, and the first allow of each connection.
+	// Gets every denial and audited denial, and each allowed request or relayed connection.
 	std::function<void(const Report &)> report;
-	// `done` gets no address if the client may not resolve the name.
-	using Resolved = std::function<void(Result<std::vector<Address>>)>;
+	using Resolved = std::function<void(Resolution)>;
 	std::function<void(const Address &client, const std::string &name, Resolved done)> resolve;
 	std::function<Instant()> now = std::chrono::steady_clock::now; // for timeouts
 	std::function<std::uint32_t()> sets_version = [] { return 0; };
@@ -73,6 +129,8 @@ struct Dependencies {
 	};
 	// Gets the start and the end of each connection to a server, except for probes.
 	std::function<void(const FlowRecord &)> record = [](const FlowRecord &) {};
+	// Gets the access log, if the settings ask for it.
+	std::function<void(const RequestRecord &)> log = [](const RequestRecord &) {};
 
 	// Changes whenever `select` may return something else.
 	[[nodiscard]] std::uint32_t version() const
@@ -107,6 +165,8 @@ public:
 	void set_blocks(std::span<const Block> blocks);
 	// Replaces the listeners of this kind. Open connections continue.
 	void listen(ListenerKind kind, std::vector<Fd> listeners);
+	// From then on, a client's handshake completes only after that with its server.
+	void connect_first(std::shared_ptr<SynSource> syns);
 	// Serves a connected socket whose destination is known.
 	void serve(Fd client, const Endpoint &destination);
 

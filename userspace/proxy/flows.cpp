@@ -15,9 +15,12 @@ Flow::Flow(Flows &flows, const model::Packet &packet, const FlowRule &first_rule
 {
 }
 
-void Flow::name_server(std::string name)
+void Flow::name_server(const std::string &name)
 {
-	record_.server_name = std::move(name);
+	if (name.empty() || !record_.server_name.empty())
+		return;
+	const std::scoped_lock lock(flows_.mutex_);
+	record_.server_name = name;
 }
 
 void Flow::start(int socket)
@@ -113,11 +116,12 @@ bool Flows::uses_port(const Endpoint &source, const Endpoint &server)
 }
 
 Result<std::unique_ptr<Flow>> Flows::admit(const model::Packet &packet, const FlowRule &rule,
-					   const Address &source, const Settings &settings)
+					   const Address &source, const Endpoint &server,
+					   const Settings &settings)
 {
-	const bool is_ipv4 = packet.destination.is_ipv4();
+	const bool is_ipv4 = server.address.is_ipv4();
 	const Claim claim{{model::to_abi(packet.source), rule.group},
-			  pool_of(source, {packet.destination, packet.destination_port}),
+			  pool_of(source, server),
 			  is_ipv4 && settings.source_port_count != 0 ? settings.source_port_count
 								     : settings.kernel_port_count,
 			  is_ipv4};

@@ -30,7 +30,7 @@ public:
 	Flow(const Flow &) = delete;
 	~Flow();
 
-	void name_server(std::string name); // before start()
+	void name_server(const std::string &name); // The first name stays.
 	void start(int socket);
 
 	// The owner keeps these current.
@@ -43,7 +43,7 @@ private:
 
 	Flows &flows_;
 	Claim claim_;
-	FlowRecord record_; // constant after start()
+	FlowRecord record_; // Only its name changes after start(), under the lock.
 	int socket_ = -1;
 };
 
@@ -57,9 +57,10 @@ public:
 	void remove_client(const Address &client);
 	[[nodiscard]] std::size_t client_count() const;
 
-	// Fails with resource_exhausted.
+	// `server` is the parent proxy, if one is used. Fails with resource_exhausted.
 	[[nodiscard]] Result<std::unique_ptr<Flow>> admit(const model::Packet &packet, const FlowRule &rule,
-							  const Address &source, const Settings &settings);
+							  const Address &source, const Endpoint &server,
+							  const Settings &settings);
 
 	// Whether a flow has this source port.
 	[[nodiscard]] bool uses_port(const Endpoint &source, const Endpoint &server);

@@ -3,6 +3,7 @@
 
 #include "abi/verdict.h"
 #include "base/address.h"
+#include "base/text.h"
 
 #include <netinet/in.h>
 
@@ -33,6 +34,30 @@ bool needs_server(const inspection::Verdict &verdict)
 	return verdict.step == Step::needs_certificate || verdict.step == Step::needs_probe;
 }
 
+inspection::Verdict stricter(inspection::Verdict first, inspection::Verdict second)
+{
+	const auto strictness = [](const inspection::Verdict &each) {
+		return std::tuple(each.step == Step::deny, needs_server(each), each.step == Step::intercept,
+				  each.is_audited());
+	};
+	first.needs_response = second.needs_response |= first.needs_response;
+	return strictness(second) > strictness(first) ? second : first;
+}
+
+std::string_view path_of(std::string_view target)
+{
+	const std::string_view path = target.substr(0, target.find('?'));
+	return path.substr(0, path.find('#'));
+}
+
+void note(Outcome &outcome, const inspection::Verdict &verdict, std::uint32_t generation)
+{
+	outcome.is_refused = verdict.step == Step::deny;
+	outcome.reason = verdict.reason;
+	outcome.decision = verdict.decision;
+	outcome.generation = generation;
+}
+
 } // namespace
 
 Gate::Gate(Worker &worker, const Endpoint &client, Peer &server)
@@ -41,19 +66,35 @@ Gate::Gate(Worker &worker, const Endpoint &client, Peer &server)
 {
 }
 
-Result<> Gate::connect(const Settings &settings)
+// The parent resolves a name itself, so it gets none that only the client has claimed.
+std::optional<std::string> Gate::parent_authority(const Settings &settings) const
 {
-	const Source source = source_for(packet_.source, packet_.destination, worker_.shared.dependencies);
+	if (!uses_parent(settings, resolved_name_.empty() ? connection().name : resolved_name_,
+			 packet_.destination))
+		return std::nullopt;
+	return authority_of(resolved_name_, destination());
+}
+
+Result<> Gate::connect(const Configuration &configuration, bool needs_tunnel)
+{
+	const Settings &settings = configuration.settings();
+	const std::optional<std::string> authority = parent_authority(settings);
+	Result<Hop> hop =
+		authority ? configuration.hop_to_parent(needs_tunnel ? *authority : "") : Hop{destination()};
+	if (!hop)
+		return tl::unexpected(hop.error());
+	const Source source = source_for(packet_.source, hop->endpoint.address, worker_.shared.dependencies);
 	if (!source)
 		return tl::unexpected(source.error());
 	const FlowRule rule{.generation = selected_->generation,
 			    .rule = last_decision_.rule,
 			    .group = last_decision_.group};
-	auto flow = worker_.shared.flows.admit(packet_, rule, source->value_or(Address()), settings);
+	auto flow = worker_.shared.flows.admit(packet_, rule, source->value_or(Address()), hop->endpoint,
+					       settings);
 	if (!flow)
 		return tl::unexpected(flow.error());
 	(*flow)->name_server(connection().name);
-	return server_.connect(destination(), source, settings, worker_.shared.flows, std::move(*flow));
+	return server_.connect(std::move(*hop), source, settings, worker_.shared.flows, std::move(*flow));
 }
 
 void Gate::set_destination(const Endpoint &destination, std::string resolved_name)
@@ -62,12 +103,18 @@ void Gate::set_destination(const Endpoint &destination, std::string resolved_nam
 	packet_.destination_port = destination.port;
 	resolved_name_ = std::move(resolved_name);
 	selected_.reset();
+	known_ = {};
 	last_decision_ = no_decision;
 }
 
 void Gate::select(Protocol protocol, const std::string &name)
 {
 	select_into(selected_, protocol, name);
+	tunnel_.reset();
+	if (protocol == Protocol::tls && !resolved_name_.empty() && name != resolved_name_) {
+		select_into(tunnel_, protocol, resolved_name_);
+		selected_->is_granted = true; // The rules for the resolved name decide about the address.
+	}
 }
 
 void Gate::select_into(std::shared_ptr<Selected> &slot, Protocol protocol, const std::string &name) const
@@ -104,14 +151,22 @@ void Gate::set_probe_result(ProbeResult result, bool client_offers_tls13)
 
 // Parsing the chain again is slow, so it is done only for a rule that needs it.
 template <typename Evaluate>
-inspection::Verdict Gate::decide(const Evaluate &evaluate)
+inspection::Verdict Gate::decide(Selected &selected, const Evaluate &evaluate)
 {
+	refresh(selected);
+	if (tunnel_)
+		refresh(*tunnel_);
+	if (Flow *flow = server_.flow())
+		flow->name_server(selected.connection.name);
+	const auto evaluate_all = [&] {
+		return tunnel_ ? stricter(evaluate(selected), evaluate(*tunnel_)) : evaluate(selected);
+	};
 	if (worker_.is_blocked(packet_.source) || worker_.is_blocked(packet_.destination))
 		return {Step::deny, Reason::blocked, blocked_decision};
-	Verdict verdict = evaluate();
+	Verdict verdict = evaluate_all();
 	if (needs_server(verdict) && server_.tls() && server_.tls()->is_established()) {
 		known_ = {Handshake::visible, server_.tls()->server_certificate(), std::time(nullptr)};
-		verdict = evaluate();
+		verdict = evaluate_all();
 	}
 	if (verdict.reason == Reason::bad_certificate && probe_ && !probe_->certificate) {
 		verdict.reason = Reason::probe_failed;
@@ -125,14 +180,12 @@ inspection::Verdict Gate::decide(const Evaluate &evaluate)
 
 inspection::Verdict Gate::evaluate()
 {
-	refresh(*selected_);
-	return decide([&] { return selected_->selection.evaluate(known_); });
+	return decide(*selected_, [&](const Selected &each) { return each.selection.evaluate(known_); });
 }
 
 inspection::Verdict Gate::evaluate_relayed()
 {
-	refresh(*selected_);
-	return decide([&] { return selected_->selection.evaluate_open(known_); });
+	return decide(*selected_, [&](const Selected &each) { return each.selection.evaluate_open(known_); });
 }
 
 inspection::Selection::AnyResolver Gate::any_resolver()
@@ -150,22 +203,25 @@ inspection::Verdict Gate::evaluate(Exchange &exchange)
 			is_nameless_tls && !host.empty() && host != format_address(packet_.destination)
 				? by_host_
 				: selected_;
-		select_into(slot, server_.tls() ? Protocol::tls : Protocol::http, host);
+		if (!tunnel_)
+			select_into(slot, server_.tls() || originates_tls ? Protocol::tls : Protocol::http,
+				    host);
 		exchange.selected = slot;
 	}
-	Selected &selected = *exchange.selected;
-	refresh(selected);
+	Verdict verdict = decide(*exchange.selected,
+				 [&](const Selected &each) { return evaluate_request(each, exchange); });
+	exchange.needs_response = verdict.needs_response;
+	return verdict;
+}
+
+inspection::Verdict Gate::evaluate_request(const Selected &selected, const Exchange &exchange) const
+{
 	const std::string &name = selected.connection.name;
 	const std::string address = name.empty() ? format_address(packet_.destination) : "";
 	const inspection::Request request{exchange.request.method, name.empty() ? address : name,
 					  exchange.resource.target, exchange.request.fields.all()};
 	const inspection::Headers response = exchange.response.fields.regular();
-	Verdict verdict = decide([&] {
-		return selected.selection.evaluate(known_, request,
-						   exchange.has_response ? &response : nullptr);
-	});
-	exchange.needs_response = verdict.needs_response;
-	return verdict;
+	return selected.selection.evaluate(known_, request, exchange.has_response ? &response : nullptr);
 }
 
 inspection::Verdict Gate::evaluate_tunnel()
@@ -177,23 +233,69 @@ inspection::Verdict Gate::evaluate_tunnel()
 		if (verdict.step != Step::deny)
 			break;
 	}
+	if (verdict.step == Step::deny && resolved_name_.empty() && may_allow_anything())
+		return {Step::allow, Reason::none, verdict.decision}; // The server name will decide.
 	return verdict;
 }
 
-bool Gate::has_http_rules(Exchange &exchange)
+bool Gate::may_allow_anything()
 {
-	return server_.tls() || exchange.selected->selection.evaluate(known_).step != Step::allow;
+	select(Protocol::tls, "");
+	return evaluate().reason != Reason::blocked && selected_->selection.may_allow_anything();
 }
 
-void Gate::report(const Verdict &verdict, const Exchange *exchange)
+bool Gate::allows_upgrade(Exchange &exchange)
 {
-	const Selected &selected = exchange && exchange->selected ? *exchange->selected : *selected_;
-	Report report{selected.connection, verdict, selected.generation};
-	if (exchange) {
-		const std::string_view target = exchange->resource.target;
-		report.method = exchange->request.method;
-		report.path = target.substr(0, target.find('?'));
+	Verdict verdict = decide(*exchange.selected, [&](const Selected &each) {
+		return each.selection.evaluate_upgrade(evaluate_request(each, exchange));
+	});
+	if (verdict.reason == Reason::upgrade_removed) {
+		verdict.detail =
+			text("to allow it, add headers: {exact: {upgrade: [",
+			     exchange.request.fields.find("upgrade").value_or(""), "]}} to an allow rule");
+		report(verdict, &exchange);
 	}
+	return verdict.step == Step::allow;
+}
+
+void Gate::log(Exchange *exchange)
+{
+	Outcome &ended = exchange ? exchange->outcome : outcome;
+	const std::optional<Instant> started = std::exchange(ended.started, std::nullopt);
+	if (!started)
+		return;
+	const Dependencies &dependencies = worker_.shared.dependencies;
+	const std::string_view target = exchange ? std::string_view(exchange->resource.target) : "";
+	const std::size_t query = target.find('?');
+	dependencies.log({.packet = packet_,
+			  .method = exchange ? std::string_view(exchange->request.method) : "CONNECT",
+			  .host = exchange         ? exchange->resource.authority.host
+				  : has_selected() ? connection().name
+						   : resolved_name_,
+			  .path = path_of(target),
+			  .query = worker_.shared.logs_queries && query != std::string_view::npos
+					   ? target.substr(query + 1)
+					   : "",
+			  .status = ended.status,
+			  .bytes_out = ended.bytes_from[client_side],
+			  .bytes_in = ended.bytes_from[server_side],
+			  .duration = dependencies.now() - *started,
+			  .is_refused = ended.is_refused,
+			  .reason = ended.reason,
+			  .generation = ended.generation,
+			  .decision = ended.decision});
+}
+
+void Gate::report(const Verdict &verdict, Exchange *exchange)
+{
+	Selected &selected = exchange && exchange->selected ? *exchange->selected : *selected_;
+	Report report{selected.connection, verdict, selected.generation};
+	report.is_repeated = verdict.reason == Reason::none && std::exchange(selected.has_allowed, true);
+	if (exchange) {
+		report.method = exchange->request.method;
+		report.path = path_of(exchange->resource.target);
+	}
+	note(exchange ? exchange->outcome : outcome, verdict, selected.generation);
 	if (verdict.step == Step::deny)
 		worker_.counts.refusals[static_cast<std::size_t>(verdict.reason)].add();
 	if (verdict.step == Step::deny && exchange)
@@ -217,15 +319,15 @@ std::optional<Refusal> Gate::conclude(const Verdict &verdict, Exchange *exchange
 	}
 	if (verdict.step != Step::allow)
 		return refuse(Reason::not_inspected, "", exchange);
-	bool &is_reported = !verdict.is_audited() ? has_reported_allow_
-			    : exchange            ? exchange->is_audit_reported
-						  : has_reported_audit_;
-	if (!std::exchange(is_reported, true))
+	Outcome &allowed = exchange ? exchange->outcome : outcome;
+	if (verdict.needs_response && !verdict.is_audited()) // Another rule may still decide.
+		note(allowed, verdict, selected.generation);
+	else if (!std::exchange(verdict.is_audited() ? allowed.is_audit_reported : allowed.is_reported, true))
 		report(verdict, exchange);
 	return std::nullopt;
 }
 
-Refusal Gate::refuse(Reason reason, std::string detail, const Exchange *exchange)
+Refusal Gate::refuse(Reason reason, std::string detail, Exchange *exchange)
 {
 	if (!selected_)
 		select(Protocol::other, "");

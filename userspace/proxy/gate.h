@@ -12,7 +12,15 @@ struct Selected {
 	inspection::Selection selection = {};
 	std::uint32_t generation = 0, version = 0;
 	bool is_granted = false; // It stays true, so that an expired grant ends nothing.
+	bool has_allowed = false;
 };
+
+// Classifies a failure to connect.
+[[nodiscard]] inline inspection::Reason reason_of(const Error &error)
+{
+	return error.kind == ErrorKind::resource_exhausted ? inspection::Reason::overload
+							   : inspection::Reason::upstream_failed;
+}
 
 // The evaluate functions report nothing.
 class Gate {
@@ -25,6 +33,7 @@ public:
 	// `resolved_name` is the name that the proxy has resolved to this address, if any.
 	void set_destination(const Endpoint &destination, std::string resolved_name = {});
 	// Makes these the rules of the connection. An address as the name counts as no name.
+	// If a TLS server name differs from the resolved name, the rules of both apply.
 	void select(inspection::Protocol protocol, const std::string &name);
 	void set_probe_result(ProbeResult result, bool client_offers_tls13);
 
@@ -34,15 +43,24 @@ public:
 	[[nodiscard]] Verdict evaluate(Exchange &exchange);
 	// For a CONNECT: the verdict of the first protocol that is not denied, or else that of TLS.
 	[[nodiscard]] Verdict evaluate_tunnel();
-	[[nodiscard]] bool has_http_rules(Exchange &exchange);
+	// For a connection of which only the addresses are known.
+	[[nodiscard]] bool may_allow_anything();
 	[[nodiscard]] inspection::Selection::AnyResolver any_resolver();
 
 	// Reports a verdict that is final. Returns the refusal if it denies.
 	std::optional<Refusal> conclude(const Verdict &verdict, Exchange *exchange = nullptr);
-	Refusal refuse(inspection::Reason reason, std::string detail, const Exchange *exchange = nullptr);
+	Refusal refuse(inspection::Reason reason, std::string detail, Exchange *exchange = nullptr);
+
+	// Reports why an upgrade is not allowed, or only by audit mode.
+	[[nodiscard]] bool allows_upgrade(Exchange &exchange);
+	// Writes the access log. Without an exchange, the record is that of a CONNECT.
+	void log(Exchange *exchange);
 
 	// Starts to connect `server` under the last evaluated rule, if the client is within its quotas.
-	[[nodiscard]] Result<> connect(const Settings &settings);
+	// A parent proxy is asked for a tunnel, unless it is to get the requests themselves.
+	[[nodiscard]] Result<> connect(const Configuration &configuration, bool needs_tunnel = true);
+	// Returns the server as the parent proxy gets it, or nullopt if the connection is direct.
+	[[nodiscard]] std::optional<std::string> parent_authority(const Settings &settings) const;
 
 	[[nodiscard]] bool has_selected() const
 	{
@@ -69,15 +87,19 @@ public:
 		return resolved_name_;
 	}
 
+	Outcome outcome;             // of the connection as a whole
+	bool originates_tls = false; // The client has sent an https:// URL in plain HTTP.
+
 private:
+	[[nodiscard]] Verdict evaluate_request(const Selected &selected, const Exchange &exchange) const;
 	void select_into(std::shared_ptr<Selected> &slot, inspection::Protocol protocol,
 			 const std::string &name) const;
 	void refresh(Selected &selected) const;
-	void report(const Verdict &verdict, const Exchange *exchange);
+	void report(const Verdict &verdict, Exchange *exchange);
 	// Denies a blocked address. Otherwise calls `evaluate`, again with the server's certificate if
 	// needed.
 	template <typename Evaluate>
-	[[nodiscard]] Verdict decide(const Evaluate &evaluate);
+	[[nodiscard]] Verdict decide(Selected &selected, const Evaluate &evaluate);
 
 	Worker &worker_;
 	Peer &server_;
@@ -85,10 +107,10 @@ private:
 	std::string resolved_name_;
 	std::shared_ptr<Selected> selected_;
 	std::shared_ptr<Selected> by_host_; // for the last Host in TLS without a server name
+	std::shared_ptr<Selected> tunnel_;  // for the name in CONNECT, if the server name is another one
 	inspection::Server known_; // It keeps its time, so that a certificate that expires ends nothing.
 	std::optional<ProbeResult> probe_;
 	nw_decision last_decision_;
-	bool has_reported_allow_ = false, has_reported_audit_ = false;
 };
 
 } // namespace neuwerk::proxy

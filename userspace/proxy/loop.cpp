@@ -113,15 +113,20 @@ bool Socket::open(Loop &loop, Fd fd, std::function<void()> on_ready)
 
 void Socket::close()
 {
+	(void)release();
+}
+
+Fd Socket::release()
+{
 	if (!fd_)
-		return;
+		return {};
 	// Closing would not remove the registration if another process has the same socket.
 	epoll_ctl(context_->sockets.native_handle(), EPOLL_CTL_DEL, fd_.get(), nullptr);
 	for (epoll_event &event : context_->unserved)
 		if (event.data.ptr == this)
 			event.data.ptr = nullptr;
-	fd_ = {};
 	waits_[reading] = waits_[writing] = false;
+	return std::exchange(fd_, {});
 }
 
 void Socket::wait(Direction direction)

@@ -37,6 +37,7 @@ public:
 	// `on_ready` is called when a wait has ended, and never after close().
 	[[nodiscard]] bool open(Loop &loop, Fd fd, std::function<void()> on_ready);
 	void close();
+	[[nodiscard]] Fd release(); // The loop forgets the socket, which stays open.
 
 	[[nodiscard]] int fd() const // -1 while it is closed
 	{

@@ -21,22 +21,29 @@ constexpr unsigned receives_per_call = 2;
 
 Peer::Peer(Loop &loop, std::function<void()> on_ready) : loop_(loop), on_ready_(std::move(on_ready)) {}
 
-bool Peer::adopt(Fd connected)
+bool Peer::adopt(Fd connected, std::unique_ptr<Flow> flow)
 {
-	return socket_.open(loop_, std::move(connected), on_ready_);
+	if (socket_.open(loop_, std::move(connected), on_ready_))
+		flow_ = std::move(flow);
+	return is_open();
 }
 
-Result<> Peer::connect(const Endpoint &server, const Source &source, const Settings &settings, Flows &flows,
+OpenConnection Peer::release()
+{
+	return {socket_.release(), std::move(flow_)};
+}
+
+Result<> Peer::connect(Hop hop, const Source &source, const Settings &settings, Flows &flows,
 		       std::unique_ptr<Flow> flow)
 {
-	Result<Fd> fd = start_connect(server, source, settings, [&](std::uint16_t port) {
-		return flows.uses_port({source->value_or(Address()), port}, server);
+	Result<Fd> fd = start_connect(hop.endpoint, source, settings, [&](std::uint16_t port) {
+		return flows.uses_port({source->value_or(Address()), port}, hop.endpoint);
 	});
 	if (!fd)
 		return tl::unexpected(fd.error());
-	if (!adopt(std::move(*fd)))
+	if (!adopt(std::move(*fd), std::move(flow)))
 		return fail(ErrorKind::resource_exhausted, "epoll takes no further socket");
-	flow_ = std::move(flow);
+	parent_ = std::move(hop.parent);
 	if (flow_)
 		flow_->start(socket_.fd());
 	is_connecting_ = true;
@@ -56,7 +63,11 @@ Result<bool> Peer::poll_connect()
 		is_broken_ = true;
 	else if (error != 0)
 		return fail(ErrorKind::unavailable,
-			    text("connect: ", std::generic_category().message(error)));
+			    text(parent_ ? "connect to the parent proxy: " : "connect: ",
+				 std::generic_category().message(error)));
+	if (Result<bool> is_done = parent_ ? parent_->advance(socket_) : true; !is_done || !*is_done)
+		return is_done;
+	parent_.reset();
 	is_connecting_ = false;
 	return true;
 }
@@ -105,7 +116,7 @@ std::size_t Peer::read_wire(std::span<char> space)
 
 Peer::Received Peer::read(std::span<char> space)
 {
-	if (!is_open() || is_connecting_ || has_ended_)
+	if (!is_open() || is_connecting_ || has_ended_ || (tls_ && !tls_->is_established()))
 		return {};
 	std::optional<End> end;
 	if (!tls_) {
@@ -206,6 +217,7 @@ void Peer::close(bool is_orderly)
 		flow_.reset();
 	}
 	socket_.close();
+	parent_.reset();
 	tls_.reset();
 	received_ = {};
 	plain_ = {};

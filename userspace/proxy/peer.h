@@ -3,21 +3,35 @@
 
 #include "proxy/flows.h"
 #include "proxy/loop.h"
+#include "proxy/parent.h"
 #include "proxy/protocols/bridge.h"
 #include "proxy/sockets.h"
 #include "proxy/tls_stream.h"
 
 namespace neuwerk::proxy {
 
+// A connection to a server on its way to another thread.
+struct OpenConnection {
+	Fd socket;
+	std::unique_ptr<Flow> flow;
+};
+
+// Where a connection for a server goes first.
+struct Hop {
+	Endpoint endpoint;
+	std::unique_ptr<ParentHandshake> parent = {}; // null: `endpoint` is the server
+};
+
 class Peer final : public Sink, public Wire {
 public:
 	// `on_ready` is called whenever one of the calls below may get further than before.
 	Peer(Loop &loop, std::function<void()> on_ready);
 
-	[[nodiscard]] bool adopt(Fd connected);
+	[[nodiscard]] bool adopt(Fd connected, std::unique_ptr<Flow> flow = nullptr);
+	[[nodiscard]] OpenConnection release(); // before any read or write
 	// Bytes that are written meanwhile wait for the connection.
-	[[nodiscard]] Result<> connect(const Endpoint &server, const Source &source, const Settings &settings,
-				       Flows &flows, std::unique_ptr<Flow> flow = nullptr);
+	[[nodiscard]] Result<> connect(Hop hop, const Source &source, const Settings &settings, Flows &flows,
+				       std::unique_ptr<Flow> flow = nullptr);
 	[[nodiscard]] Flow *flow() const
 	{
 		return flow_.get();
@@ -84,7 +98,8 @@ private:
 	Loop &loop_;
 	std::function<void()> on_ready_;
 	Socket socket_;
-	std::unique_ptr<Flow> flow_; // It reads the socket, so it must end first.
+	std::unique_ptr<Flow> flow_;              // It reads the socket, so it must end first.
+	std::unique_ptr<ParentHandshake> parent_; // while it is connecting
 	std::unique_ptr<TlsStream> tls_;
 	Buffer received_; // records from before start_tls()
 	Buffer plain_;    // small writes, which share a record

@@ -19,12 +19,16 @@ public:
 
 	void start()
 	{
-		const auto &[address, port, name, source] = key_;
+		const auto &[address, port, name, authority, source] = key_;
 		const auto configuration = worker_.shared.configuration();
 		if (is_forbidden_destination(address, configuration->settings()))
 			return fail_with("the proxy never connects to this address");
 		worker_.counts.probes.add();
-		if (const Result<> started = server_.connect({address, port}, source,
+		Result<Hop> hop = authority ? configuration->hop_to_parent(*authority) : Hop{{address, port}};
+		if (!hop)
+			return fail_with(hop.error().what);
+		const Source local = hop->endpoint.address.is_ipv4() ? source : std::nullopt;
+		if (const Result<> started = server_.connect(std::move(*hop), local,
 							     configuration->settings(), worker_.shared.flows);
 		    !started)
 			return fail_with(started.error().what);
@@ -78,13 +82,15 @@ private:
 	const Instant deadline_;
 };
 
-void Probes::ask(Worker &worker, const inspection::Connection &connection, Done done)
+void Probes::ask(Worker &worker, const inspection::Connection &connection,
+		 std::optional<std::string> authority, Done done)
 {
 	const Source source = source_for(connection.packet.source, connection.packet.destination,
 					 worker.shared.dependencies);
 	if (!source)
 		return done({.problem = source.error().what});
-	Key key{connection.packet.destination, connection.packet.destination_port, connection.name, *source};
+	Key key{connection.packet.destination, connection.packet.destination_port, connection.name,
+		std::move(authority), *source};
 	const Instant now = worker.shared.dependencies.now();
 	std::unique_lock lock(mutex_);
 	ProbeResult result{.problem = "too many probes are running"};

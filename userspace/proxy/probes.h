@@ -27,12 +27,15 @@ public:
 
 	using Done = std::function<void(ProbeResult)>;
 	// A new probe runs on `worker`. `done` may be called before this returns.
-	void ask(Worker &worker, const inspection::Connection &connection, Done done);
+	// With an `authority`, the probe asks the parent proxy for it.
+	void ask(Worker &worker, const inspection::Connection &connection,
+		 std::optional<std::string> authority, Done done);
 
 private:
 	class Probe;
 	// The last element is the source, because a server may accept only some external addresses.
-	using Key = std::tuple<Address, std::uint16_t, std::string, std::optional<Address>>;
+	using Key = std::tuple<Address, std::uint16_t, std::string, std::optional<std::string>,
+			       std::optional<Address>>;
 	struct Cached {
 		ProbeResult result;
 		Instant expires_at;

@@ -12,7 +12,8 @@ constexpr int steps_per_turn = 16; // Then the other connections of the thread r
 
 } // namespace
 
-void Session::serve(Worker &worker, Fd client, const std::optional<Endpoint> &destination)
+void Session::serve(Worker &worker, Fd client, const std::optional<Endpoint> &destination,
+		    OpenConnection server)
 {
 	prepare_socket(client.get());
 	const std::optional<Endpoint> source = remote_endpoint(client.get());
@@ -20,7 +21,7 @@ void Session::serve(Worker &worker, Fd client, const std::optional<Endpoint> &de
 		return;
 	const auto session = std::make_shared<Session>(worker, *source);
 	worker.add(session);
-	session->start(std::move(client), destination);
+	session->start(std::move(client), destination, std::move(server));
 }
 
 Session::Session(Worker &worker, const Endpoint &client)
@@ -32,23 +33,25 @@ Session::Session(Worker &worker, const Endpoint &client)
 
 Session::~Session()
 {
+	bridge_.reset(); // It logs its running requests.
+	gate_.log(nullptr);
 	if (is_counted_)
 		worker_.shared.flows.remove_client(gate_.client());
 }
 
-void Session::start(Fd client, const std::optional<Endpoint> &destination)
+void Session::start(Fd client, const std::optional<Endpoint> &destination, OpenConnection server)
 {
 	is_explicit_ = !destination;
 	if (destination)
 		gate_.set_destination(*destination);
 	is_counted_ = worker_.shared.flows.add_client(gate_.packet(), configuration_->settings());
-	if (!is_counted_ || !client_.adopt(std::move(client)))
+	if (!is_counted_ || !client_.adopt(std::move(client)) ||
+	    (server.socket && !server_.adopt(std::move(server.socket), std::move(server.flow))))
 		return fail(inspection::Reason::overload, "too many connections");
 	if (destination && is_forbidden_destination(destination->address, configuration_->settings()))
 		return fail(inspection::Reason::forbidden_address);
 	if (is_explicit_) {
-		route_ = std::make_unique<Route>(worker_, static_cast<Task &>(*this), gate_, server_,
-						 *configuration_);
+		start_route();
 		bridge_ = make_http1_bridge(*this, *this, true);
 		enter(Phase::bridging);
 	} else {
@@ -123,7 +126,7 @@ bool Session::poll_connect()
 		return false;
 	const Result<bool> is_connected = server_.poll_connect();
 	if (!is_connected)
-		fail(inspection::Reason::upstream_failed, is_connected.error().what);
+		fail_with_page(inspection::Reason::upstream_failed, is_connected.error().what);
 	else if (*is_connected)
 		connect_deadline_.reset();
 	return !connect_deadline_;
@@ -136,15 +139,24 @@ bool Session::pump(Side from)
 		return false;
 	const auto [bytes, end] = (from == client_side ? client_ : server_).read(worker_.read_space());
 	if (!bytes.empty()) {
-		has_spoken_[from] = true;
-		worker_.counts.bytes_from[from].add(bytes.size());
+		if (!std::exchange(has_spoken_[from], true) && from == client_side && client_.tls())
+			worker_.shared.trusting_clients.add(gate_.client(), required_host_, now());
+		count_bytes(from, bytes.size());
 		bridge_->receive(from, bytes);
 	}
+	if (phase_ == Phase::bridging)
+		diagnose_renegotiation(from);
 	if (end && phase_ == Phase::bridging)
 		diagnose_end(from, *end);
 	if (end && phase_ == Phase::bridging)
 		bridge_->receive_end(from, *end);
 	return !bytes.empty() || end;
+}
+
+void Session::count_bytes(Side from, std::size_t count)
+{
+	worker_.counts.bytes_from[from].add(count);
+	gate_.outcome.bytes_from[from] += count;
 }
 
 Sink &Session::output(Side side)
@@ -197,6 +209,9 @@ bool Session::step_closing()
 		return false;
 	}
 	bool has_moved = !client_.read(worker_.read_space()).bytes.empty();
+	if (has_moved &&
+	    now() - phase_since_ < upload_linger_timeout) // Some clients read only after their upload.
+		deadline_.reset();
 	has_moved |= server_.flush();
 	has_moved |= client_.flush();
 	if (!server_.is_open() || (server_.queued_bytes() == 0 && !awaits_server_close())) {
@@ -224,6 +239,22 @@ void Session::fail(inspection::Reason reason, std::string detail)
 	reset();
 }
 
+void Session::fail_with_page(inspection::Reason reason, std::string detail)
+{
+	if (!answers_refusals() || (phase_ != Phase::bridging && phase_ != Phase::server_handshake))
+		return fail(reason, std::move(detail));
+	const Refusal refusal = gate_.refuse(reason, std::move(detail));
+	connect_deadline_.reset();
+	server_.close(false);
+	if (phase_ == Phase::bridging)
+		return bridge_->abort(refusal);
+	refusal_ = std::make_unique<Refusal>(refusal);
+	const auto offers = [&](std::string_view id) {
+		return first_->hello().alpn.find(id) != std::string::npos;
+	};
+	answer_hello(offers("http/1.1") ? "http/1.1" : offers("h2") ? "h2" : "");
+}
+
 void Session::close(bool is_orderly)
 {
 	if (std::exchange(phase_, Phase::over) == Phase::over)
@@ -248,7 +279,7 @@ void Session::sweep()
 				(server_.is_open() && server_.queued_bytes() != 0) || client_.has_ended() ||
 				server_.has_ended() || phase_ == Phase::closing;
 	if (connect_deadline_ && now() > *connect_deadline_)
-		fail(inspection::Reason::upstream_failed, "connect: timed out");
+		fail_with_page(inspection::Reason::upstream_failed, "connect: timed out");
 	else if (deadline_ && now() > *deadline_)
 		on_deadline();
 	else if (is_stalled && now() - active_at_ > stall_timeout)
@@ -264,8 +295,11 @@ void Session::on_deadline()
 	// If the client sent anything to a closed socket, the kernel would drop the unsent bytes.
 	if (phase_ == Phase::closing)
 		return client_.has_left_kernel() ? close(true) : deadline_.reset();
+	if (phase_ == Phase::bridging) // It has only served a refusal.
+		return finish(End::clean);
 	if (phase_ == Phase::server_handshake)
-		return fail(Reason::upstream_failed, "the server did not complete the TLS handshake in time");
+		return fail_with_page(Reason::upstream_failed,
+				      "the server did not complete the TLS handshake in time");
 	if (phase_ == Phase::client_handshake)
 		return fail(Reason::timeout, "the client did not complete the TLS handshake");
 	if (!first_->bytes().empty() || allows_other())

@@ -1,7 +1,7 @@
 // Serves one client connection, from its first bytes to its end.
 //
 //  1. first_bytes: classify them. If the client is silent, the server may speak first.
-//     redirecting: only with any_resolver, to connect to an address that the name really has.
+//     redirecting: with any_resolver or a parent proxy, to connect to an address that the name really has.
 //  2. probing: only if a rule needs the server's certificate.
 //  3. server_handshake, client_handshake: only to intercept.
 //  4. bridging: a Bridge relays, or forwards HTTP. The explicit port begins here, and CONNECT leads to 1.
@@ -19,7 +19,8 @@ namespace neuwerk::proxy {
 class Session final : public Task, Transport, RequestPolicy {
 public:
 	// Without a destination, the client has connected to the explicit port.
-	static void serve(Worker &worker, Fd client, const std::optional<Endpoint> &destination);
+	static void serve(Worker &worker, Fd client, const std::optional<Endpoint> &destination,
+			  OpenConnection server);
 
 	Session(Worker &worker, const Endpoint &client);
 	~Session() override;
@@ -53,12 +54,13 @@ private:
 	[[nodiscard]] Admission admit(Exchange &exchange) override;
 	[[nodiscard]] std::optional<Refusal> check_response(Exchange &exchange) override;
 	[[nodiscard]] std::optional<Refusal> recheck(Exchange &exchange) override;
-	Refusal refuse(inspection::Reason reason, std::string detail, const Exchange *exchange) override;
-	[[nodiscard]] bool allows_any_upgrade(Exchange &exchange) override;
+	Refusal refuse(inspection::Reason reason, std::string detail, Exchange *exchange) override;
+	[[nodiscard]] bool allows_upgrade(Exchange &exchange) override;
+	void complete(Exchange &exchange) override;
 	[[nodiscard]] bool answers_refusals() const override;
 
 	// A bool result means that the function has made progress.
-	void start(Fd client, const std::optional<Endpoint> &destination);
+	void start(Fd client, const std::optional<Endpoint> &destination, OpenConnection server);
 	void enter(Phase phase, std::optional<Duration> timeout = std::nullopt);
 	bool step();
 	bool poll_connect();
@@ -67,6 +69,9 @@ private:
 	[[nodiscard]] bool awaits_server_close();
 	void on_deadline();
 	void fail(inspection::Reason reason, std::string detail = {});
+	// The same for a fault of the server. A client that can read a page gets one.
+	void fail_with_page(inspection::Reason reason, std::string detail);
+	void count_bytes(Side from, std::size_t count);
 	void close(bool is_orderly);
 
 	bool read_first_bytes();
@@ -74,6 +79,7 @@ private:
 	void watch_silence();
 	[[nodiscard]] bool allows_other();
 	[[nodiscard]] bool awaits_host();
+	void start_route();
 	bool redirect();
 	void start_http();
 	void classify(inspection::Protocol protocol);
@@ -82,9 +88,13 @@ private:
 	void connect();
 	void start_bridge(std::unique_ptr<Bridge> bridge);
 	bool shake_hands_with_server();
+	void answer_hello(std::string_view alpn);
 	bool shake_hands_with_client();
 
 	void recheck_connection();
+	void start_record(Exchange &exchange);
+	void diagnose_renegotiation(Side from);
+	void diagnose_silent_client(std::string_view when);
 	void diagnose_end(Side from, End end);
 	[[nodiscard]] std::string bypass_advice() const;
 
@@ -95,6 +105,8 @@ private:
 	std::unique_ptr<FirstBytes> first_; // until the bridge starts
 	std::unique_ptr<Route> route_;      // on the explicit port, until a CONNECT; or to redirect
 	std::unique_ptr<Bridge> bridge_;
+	std::unique_ptr<Refusal>
+		refusal_;           // for every request, after the handshake with the server has failed
 	std::string required_host_; // of every request: the server name, or the name in CONNECT
 
 	Phase phase_ = Phase::first_bytes;

@@ -91,7 +91,7 @@ bool Session::relay_server_banner()
 		reset();
 		return true;
 	}
-	worker_.counts.bytes_from[server_side].add(bytes.size());
+	count_bytes(server_side, bytes.size());
 	has_spoken_[server_side] |= !bytes.empty();
 	client_.write(bytes);
 	if (end)
@@ -102,28 +102,43 @@ bool Session::relay_server_banner()
 void Session::classify(inspection::Protocol protocol)
 {
 	using inspection::Protocol;
-	const auto needs_lookup = [&] {
-		return !is_explicit_ && !has_spoken_[server_side] &&
-		       gate_.any_resolver() == AnyResolver::needs_lookup;
-	};
+	const bool may_redirect = !is_explicit_ && !has_spoken_[server_side];
 	required_host_ = gate_.resolved_name();
 	if (protocol == Protocol::http) {
 		gate_.select(protocol, required_host_);
+		if (may_redirect && !first_->is_http2() &&
+		    gate_.parent_authority(configuration_->settings())) {
+			start_route();
+			route_->original = gate_.destination();
+			return start_http();
+		}
 		if (!is_explicit_ && gate_.any_resolver() != AnyResolver::unreachable)
 			gate_.select(protocol, first_->first_host().value_or(""));
-		return needs_lookup() ? enter(Phase::redirecting) : start_http();
+		return may_redirect && gate_.any_resolver() == AnyResolver::needs_lookup
+			       ? enter(Phase::redirecting)
+			       : start_http();
 	}
 	const ClientHello &hello = first_->hello();
 	offers_tls13_ = hello.offers_tls13;
-	gate_.select(protocol, protocol == Protocol::tls ? hello.name : required_host_);
+	gate_.select(protocol, protocol == Protocol::tls ? hello.name : "");
+	if (gate_.connection().name.empty())
+		gate_.select(protocol, required_host_);
 	if (!required_host_.empty() && protocol == Protocol::unreadable)
 		return fail(inspection::Reason::unreadable_handshake);
-	if (!required_host_.empty() && protocol == Protocol::tls && hello.name != required_host_)
-		return fail(inspection::Reason::host_mismatch,
-			    text("CONNECT named ", required_host_, ", and the server name is ",
-				 hello.name.empty() ? "missing" : hello.name));
 	required_host_ = gate_.connection().name;
-	needs_lookup() ? enter(Phase::redirecting) : decide();
+	const bool needs_lookup =
+		gate_.any_resolver() == AnyResolver::needs_lookup ||
+		(!required_host_.empty() && gate_.parent_authority(configuration_->settings()) &&
+		 gate_.evaluate().step != inspection::Verdict::Step::deny);
+	may_redirect &&needs_lookup ? enter(Phase::redirecting) : decide();
+}
+
+// The route closes a connection that was made earlier.
+void Session::start_route()
+{
+	connect_deadline_.reset();
+	route_ =
+		std::make_unique<Route>(worker_, static_cast<Task &>(*this), gate_, server_, *configuration_);
 }
 
 // With any_resolver, the first Host may choose the server.
@@ -137,11 +152,8 @@ bool Session::awaits_host()
 
 bool Session::redirect()
 {
-	if (!route_) {
-		connect_deadline_.reset(); // The route closes a connection that was made for a silent client.
-		route_ = std::make_unique<Route>(worker_, static_cast<Task &>(*this), gate_, server_,
-						 *configuration_);
-	}
+	if (!route_)
+		start_route();
 	const Admission admission = route_->redirect();
 	if (admission.is_pending)
 		return false;
@@ -198,30 +210,33 @@ void Session::start_probe()
 		else
 			recheck_connection();
 	};
-	worker_.shared.probes.ask(worker_, gate_.connection(), worker_.callback<ProbeResult>(*this, resume));
+	worker_.shared.probes.ask(worker_, gate_.connection(),
+				  gate_.parent_authority(configuration_->settings()),
+				  worker_.callback<ProbeResult>(*this, resume));
 }
 
 void Session::connect()
 {
-	using inspection::Reason;
 	if (server_.is_open())
 		return;
-	if (const Result<> started = gate_.connect(configuration_->settings()); !started)
-		return fail(started.error().kind == ErrorKind::resource_exhausted ? Reason::overload
-										  : Reason::upstream_failed,
-			    started.error().what);
-	connect_deadline_ = now() + connect_timeout;
+	const Result<> started = gate_.connect(*configuration_);
+	if (started)
+		connect_deadline_ = now() + connect_timeout;
+	else if (phase_ == Phase::bridging) // The bridge is the caller.
+		fail(reason_of(started.error()), started.error().what);
+	else
+		fail_with_page(reason_of(started.error()), started.error().what);
 }
 
 // Without TLS, the first bytes belong to the bridge.
 void Session::start_bridge(std::unique_ptr<Bridge> bridge)
 {
 	bridge_ = std::move(bridge);
-	enter(Phase::bridging);
+	enter(Phase::bridging, refusal_ ? std::optional<Duration>(linger_timeout) : std::nullopt);
 	const std::unique_ptr<FirstBytes> first = std::move(first_);
 	if (client_.tls())
 		return;
-	worker_.counts.bytes_from[client_side].add(first->bytes().size());
+	count_bytes(client_side, first->bytes().size());
 	bridge_->receive(client_side, first->bytes());
 	if (phase_ == Phase::bridging && client_.has_ended())
 		bridge_->receive_end(client_side, End::clean);
@@ -233,32 +248,29 @@ bool Session::shake_hands_with_server()
 	const auto progress = server_.is_connecting() ? TlsStream::Progress::waits : server_.handshake();
 	if (progress == TlsStream::Progress::waits)
 		return false;
-	const TlsStream &tls = *server_.tls();
-	if (progress != TlsStream::Progress::done) {
-		server_.flush(); // our alert
-		if (tls.failure && tls.failure->is_bad_certificate)
-			fail(Reason::bad_certificate, tls.failure->what);
-		else if (tls.is_asked_for_certificate)
-			fail(Reason::client_certificate,
-			     text("the server ended the handshake; ", bypass_advice()));
-		else
-			fail(Reason::upstream_failed,
-			     text("TLS handshake: ",
-				  tls.failure ? tls.failure->what : "the server closed the connection"));
+	if (progress == TlsStream::Progress::done) {
+		answer_hello(server_.tls()->alpn());
 		return true;
 	}
+	server_.flush(); // our alert
+	const auto [reason, detail] = server_.tls()->handshake_problem();
+	fail_with_page(reason,
+		       reason == Reason::client_certificate ? text(detail, "; ", bypass_advice()) : detail);
+	return true;
+}
+
+void Session::answer_hello(std::string_view alpn)
+{
 	auto [stream, has_new_leaf] = configuration_->stream_to_client(
 		client_,
 		required_host_.empty() ? format_address(gate_.destination().address) : required_host_);
 	worker_.counts.leaves_made.add(has_new_leaf ? 1 : 0);
-	if (!stream) {
-		fail(Reason::no_ca, "the CA could not sign a certificate that TLS accepts");
-		return true;
-	}
-	stream->alpn_answer = tls.alpn();
+	if (!stream)
+		return fail(inspection::Reason::no_ca,
+			    "the CA could not sign a certificate that TLS accepts");
+	stream->alpn_answer = alpn;
 	client_.start_tls(std::move(stream), first_->bytes());
 	enter(Phase::client_handshake, handshake_timeout);
-	return true;
 }
 
 bool Session::shake_hands_with_client()
@@ -278,11 +290,13 @@ bool Session::shake_hands_with_client()
 	if (tls.failure && !tls.failure->rejects_certificate)
 		fail(Reason::unreadable_handshake,
 		     text("TLS handshake with the client: ", tls.failure->what));
-	else
+	else if (tls.failure)
 		fail(Reason::client_rejects_ca,
-		     text(tls.failure ? tls.failure->what
-				      : "the client closed the connection during the handshake",
-			  "; install the interception CA on the client, or ", bypass_advice()));
+		     text(tls.failure->what, "; install the interception CA on the client, or ",
+			  bypass_advice()));
+	else
+		diagnose_silent_client("during");
+	reset();
 	return true;
 }
 

@@ -15,6 +15,7 @@ namespace {
 constexpr auto pin_check_time = std::chrono::seconds(2);
 // What servers answer when the client certificate that they asked for is missing. 496 is nginx's.
 constexpr unsigned missing_certificate_statuses[] = {400, 401, 403, 496};
+constexpr unsigned tunnel_status = 200;
 
 } // namespace
 
@@ -23,24 +24,50 @@ Admission Session::admit(Exchange &exchange)
 	std::string &host = exchange.resource.authority.host;
 	if (host.empty()) // as in HTTP/1.0
 		host = required_host_;
+	start_record(exchange);
 	Admission admission;
+	if (refusal_) {
+		exchange.outcome = {.started = exchange.outcome.started,
+				    .reason = refusal_->reason,
+				    .is_refused = true,
+				    .generation = gate_.outcome.generation,
+				    .decision = gate_.outcome.decision};
+		return {.refusal = *refusal_};
+	}
 	if (route_)
 		admission = route_->admit(exchange);
-	else if (!required_host_.empty() && host != required_host_)
+	else if (!required_host_.empty() && host != required_host_ && host != gate_.resolved_name())
 		admission.refusal =
 			refuse(inspection::Reason::host_mismatch,
 			       text("the Host is ", host, ", and the connection is for ", required_host_),
 			       &exchange);
 	else
 		admission.refusal = gate_.conclude(gate_.evaluate(exchange), &exchange);
-	if (admission.is_pending || admission.refusal || exchange.request.method == "CONNECT" ||
-	    phase_ == Phase::over)
+	if (admission.is_pending || admission.refusal || phase_ == Phase::over)
 		return admission;
+	if (exchange.request.method == "CONNECT") { // It is logged when the tunnel ends.
+		gate_.outcome = {.started = std::exchange(exchange.outcome.started, std::nullopt),
+				 .status = tunnel_status};
+		return admission;
+	}
 	worker_.counts.allowed_requests.add();
-	if (route_ && !std::exchange(has_forwarded_, true))
+	if (route_ && is_explicit_ && !std::exchange(has_forwarded_, true))
 		worker_.counts.plain_http.add();
 	connect();
 	return admission;
+}
+
+// The records of the requests in a tunnel replace that of the tunnel.
+void Session::start_record(Exchange &exchange)
+{
+	gate_.outcome.started.reset();
+	if (!exchange.outcome.started && worker_.shared.logs_requests)
+		exchange.outcome.started = worker_.shared.dependencies.now();
+}
+
+void Session::complete(Exchange &exchange)
+{
+	gate_.log(&exchange);
 }
 
 std::optional<Refusal> Session::check_response(Exchange &exchange)
@@ -60,14 +87,21 @@ std::optional<Refusal> Session::recheck(Exchange &exchange)
 	return gate_.conclude(gate_.evaluate(exchange), &exchange);
 }
 
-Refusal Session::refuse(inspection::Reason reason, std::string detail, const Exchange *exchange)
+Refusal Session::refuse(inspection::Reason reason, std::string detail, Exchange *exchange)
 {
+	if (exchange)
+		start_record(*exchange);
+	if (route_ && is_explicit_ &&
+	    (!exchange || !exchange->selected)) { // The last request's server has no part in it.
+		gate_.set_destination({});
+		gate_.select(inspection::Protocol::http, exchange ? exchange->resource.authority.host : "");
+	}
 	return gate_.refuse(reason, std::move(detail), exchange);
 }
 
-bool Session::allows_any_upgrade(Exchange &exchange)
+bool Session::allows_upgrade(Exchange &exchange)
 {
-	return !gate_.has_http_rules(exchange);
+	return gate_.allows_upgrade(exchange);
 }
 
 bool Session::answers_refusals() const
@@ -108,24 +142,41 @@ void Session::recheck_connection()
 	bridge_->recheck();
 }
 
+void Session::diagnose_renegotiation(Side from)
+{
+	const TlsStream *tls = (from == client_side ? client_ : server_).tls();
+	if (tls && tls->has_refused_renegotiation && from == client_side)
+		fail(inspection::Reason::renegotiation, text("the client asked for it; ", bypass_advice()));
+	else if (tls && tls->has_refused_renegotiation)
+		fail_with_page(
+			inspection::Reason::renegotiation,
+			text("the server asked for it, perhaps for a client certificate; ", bypass_advice()));
+}
+
+// Health checks and the spare connections of a browser end in the same way as a client that pins.
+void Session::diagnose_silent_client(std::string_view when)
+{
+	if (!worker_.shared.trusting_clients.has(gate_.client(), required_host_, now()))
+		gate_.refuse(inspection::Reason::no_request,
+			     text("the client closed the connection ", when,
+				  " the handshake; if it fails, install the interception CA, or ",
+				  bypass_advice()));
+}
+
 void Session::diagnose_end(Side from, End end)
 {
 	using inspection::Reason;
-	if (!client_.tls())
+	if (!client_.tls() || !server_.tls())
 		return;
 	if (from == client_side && !has_spoken_[client_side] && now() - phase_since_ <= pin_check_time)
-		gate_.refuse(
-			Reason::client_rejects_ca,
-			text("the client closed the connection right after the handshake; if it pins the "
-			     "server's certificate, ",
-			     bypass_advice()));
+		diagnose_silent_client("right after");
 	// In TLS 1.3, the server refuses a missing certificate after the client's side of the handshake.
 	const TlsStream &tls = *server_.tls();
 	if (from == server_side && tls.is_asked_for_certificate && !has_spoken_[server_side] &&
 	    (end != End::clean || now() - phase_since_ <= pin_check_time) && !client_.has_ended())
-		fail(Reason::client_certificate,
-		     text(tls.failure ? tls.failure->what : "the server closed the connection", "; ",
-			  bypass_advice()));
+		fail_with_page(Reason::client_certificate,
+			       text(tls.failure ? tls.failure->what : "the server closed the connection",
+				    "; ", bypass_advice()));
 }
 
 std::string Session::bypass_advice() const

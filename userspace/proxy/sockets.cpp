@@ -2,8 +2,10 @@
 #include "proxy/sockets.h"
 
 #include "base/address.h"
+#include "base/netlink/tables.h"
 #include "base/text.h"
 
+#include <net/if.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
@@ -106,6 +108,19 @@ Result<Fd> connect_from(const std::optional<Address> &source, std::uint16_t port
 	return fd;
 }
 
+// Without a route through an inside port, the server is sought on the link of the first one.
+const std::string &inside_device_for(const Address &server, const std::vector<std::string> &devices)
+{
+	std::array<char, IF_NAMESIZE> routed{};
+	if (devices.size() > 1)
+		(void)netlink::ask(netlink::route_lookup(server), [&](const netlink::Message &route) {
+			if (const auto hop = netlink::next_hop_of(route))
+				if_indextoname(hop->ifindex, routed.data());
+		});
+	const auto found = std::ranges::find(devices, routed.data());
+	return found == devices.end() ? devices.front() : *found;
+}
+
 bool is_port_conflict(const Result<Fd> &fd)
 {
 	return !fd && fd.error().kind == ErrorKind::conflict;
@@ -138,6 +153,11 @@ Source source_for(const Address &client, const Address &server, const Dependenci
 Result<Fd> start_connect(const Endpoint &server, const Source &wanted, const Settings &settings,
 			 const std::function<bool(std::uint16_t)> &is_in_use)
 {
+	if (!settings.inside_devices.empty() && settings.is_internal(server.address)) {
+		Result<Fd> fd = connect_from(std::nullopt, 0, server,
+					     inside_device_for(server.address, settings.inside_devices));
+		return is_port_conflict(fd) ? no_free_port() : std::move(fd);
+	}
 	if (!wanted)
 		return tl::unexpected(wanted.error());
 	const auto &configured = server.address.is_ipv4() ? settings.source_ipv4 : settings.source_ipv6;

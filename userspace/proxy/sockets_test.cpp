@@ -66,7 +66,7 @@ TEST_CASE_FIXTURE(PortChoice,
 		sockets.push_back(connect().value());
 		CHECK(attempts == 1);
 		open.push_back(flows.admit({source, server.address, IPPROTO_TCP, 1, server.port}, {}, source,
-					   settings)
+					   server, settings)
 				       .value());
 		open.back()->start(sockets.back().get());
 	}

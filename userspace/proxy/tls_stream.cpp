@@ -131,6 +131,21 @@ void TlsStream::write_close_notify()
 		ERR_clear_error();
 }
 
+std::pair<inspection::Reason, std::string> TlsStream::handshake_problem() const
+{
+	using inspection::Reason;
+	const bool lacks_issuer = SSL_get_verify_result(ssl_) == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY;
+	if (failure && failure->is_bad_certificate)
+		return {Reason::bad_certificate,
+			failure->what + (lacks_issuer
+						 ? "; add the issuer to proxy.upstream_ca or proxy.host_cas"
+						 : "")};
+	if (is_asked_for_certificate)
+		return {Reason::client_certificate, "the server ended the handshake"};
+	return {Reason::upstream_failed,
+		"TLS handshake: " + (failure ? failure->what : "the server closed the connection")};
+}
+
 bool TlsStream::is_established() const
 {
 	return is_established_;

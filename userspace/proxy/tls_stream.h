@@ -44,9 +44,13 @@ public:
 	[[nodiscard]] bool is_tls13() const;
 	[[nodiscard]] std::shared_ptr<const inspection::ServerCertificate> server_certificate() const;
 
+	// Explains why the handshake with a server has ended.
+	[[nodiscard]] std::pair<inspection::Reason, std::string> handshake_problem() const;
+
 	std::optional<TlsFailure> failure;
 	std::string alpn_answer;               // of a server: what it selects; empty: nothing
 	bool is_asked_for_certificate = false; // of a client
+	bool has_refused_renegotiation = false;
 
 private:
 	struct Bio;

@@ -30,6 +30,8 @@ std::shared_ptr<const Configuration> Shared::configuration() const
 void Shared::set_configuration(std::shared_ptr<const Configuration> configuration)
 {
 	const std::scoped_lock lock(mutex_);
+	logs_requests = configuration->settings().logs_requests;
+	logs_queries = configuration->settings().logs_queries;
 	configuration_.swap(configuration);
 }
 

@@ -6,6 +6,7 @@
 #include "proxy/flows.h"
 #include "proxy/loop.h"
 #include "proxy/probes.h"
+#include "proxy/trusting_clients.h"
 
 #include <atomic>
 #include <deque>
@@ -31,7 +32,10 @@ public:
 	}
 
 	const Dependencies dependencies;
+	std::atomic<bool> logs_requests = false,
+			  logs_queries = false; // These settings reach open connections too.
 	Probes probes;
+	TrustingClients trusting_clients;
 	Flows flows{dependencies};
 
 private:

@@ -12,15 +12,21 @@ from lab.service import ADDRESSES, FAR6, NAME, RESET, intercept, request, tls_ru
 
 DOCS = intercept("docs", request={"host": {"exact": [NAME]}, "methods": ["GET"], "path": {"prefix": ["/docs/", "/bytes/"]}})
 SECRETS = intercept("secrets", "deny", response={"headers": {"require_present": ["x-secret"]}})
-BAD_CHAINS, MUTUAL = range(3001, 3005), 3005
+BAD_CHAINS, MUTUAL, CLOSED_PORT = range(3001, 3005), 3005, 3099
 FRAMINGS = ("Content-Length: 3\r\nContent-Length: 3", "Content-Length: 3, 3", "Transfer-Encoding: gzip",
             "Transfer-Encoding: chunked, identity", "Transfer-Encoding: chunked\r\nContent-Length: 3")
-SPELLINGS = ("/a/../private", "//private", "/%2e/private", "/a/%2e%2e/private", "/a/..;/private", "/%zz")
+SPELLINGS = ("/a/../private", "//private", "/%2e/private", "/a/%2e%2e/private", "/a/..;/private", "/%u0070rivate")
 
 
 class Steering:
     """The cases for every form."""
     source = APPLIANCE
+
+    def test_a_dead_server_does_not_seem_to_accept(self):
+        self.enforce(intercept("web", ports=[CLOSED_PORT]))
+        for address in ADDRESSES:
+            self.assertRaises(ConnectionRefusedError, self.dial, CLOSED_PORT, address)
+        self.finding(dst_port=CLOSED_PORT, reason="upstream_failed")
 
     def test_the_server_sees_the_appliance_and_the_client_sees_the_server(self):
         self.enforce(DOCS)

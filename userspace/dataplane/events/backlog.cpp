@@ -6,7 +6,8 @@
 
 namespace neuwerk::dataplane {
 
-void Backlog::push(std::uint64_t lost, std::string_view records, std::string_view details)
+void Backlog::push(std::uint64_t lost, std::string_view records, std::string_view details,
+		   std::string_view name)
 {
 	const std::size_t count = records.size() / sizeof(EventRecord);
 	const std::scoped_lock lock(mutex_);
@@ -18,6 +19,10 @@ void Backlog::push(std::uint64_t lost, std::string_view records, std::string_vie
 		chunks_.push_back({next_, next_});
 	chunks_.back().records += records;
 	chunks_.back().details += details;
+	if (!name.empty()) {
+		chunks_.back().names.resize(chunks_.back().records.size() / sizeof(EventRecord));
+		chunks_.back().names.back() = name;
+	}
 	chunks_.back().end = next_ += count;
 	for (count_ += count; count_ > limit_count_;) {
 		Chunk &oldest = chunks_.front();
@@ -35,10 +40,10 @@ void Backlog::add(const v1::EventBatch &batch)
 	push(batch.lost(), batch.records(), batch.flow_details());
 }
 
-void Backlog::add(const EventRecord &record, const model::FlowDetails &details)
+void Backlog::add(const EventRecord &record, const model::FlowDetails &details, std::string_view server_name)
 {
 	push(0, {reinterpret_cast<const char *>(&record), sizeof record},
-	     {reinterpret_cast<const char *>(&details), sizeof details});
+	     {reinterpret_cast<const char *>(&details), sizeof details}, server_name);
 }
 
 std::uint64_t Backlog::resume(std::uint64_t position)
@@ -69,6 +74,8 @@ v1::EventBatch Backlog::read(std::uint64_t &position, std::chrono::milliseconds 
 	batch.set_records(chunk.records.substr(chunk.records.size() - count * sizeof(EventRecord)));
 	batch.set_flow_details(
 		chunk.details.substr(chunk.details.size() - count * sizeof(model::FlowDetails)));
+	for (std::size_t i = chunk.records.size() / sizeof(EventRecord) - count; i < chunk.names.size(); i++)
+		batch.add_flow_names(chunk.names[i]);
 	batch.set_lost(chunk.end - count - position);
 	position = chunk.end;
 	return batch;

@@ -30,7 +30,7 @@ inline constexpr const char *position_key = "neuwerk-position";
 	return batch.records().size() / sizeof(EventRecord);
 }
 
-// Safe from every thread. It keeps no server names.
+// Safe from every thread. Only single records keep a server name.
 class Backlog {
 public:
 	static constexpr std::size_t event_limit_count = 65536;
@@ -38,7 +38,8 @@ public:
 	static constexpr std::size_t batch_limit_count = 1024;
 
 	void add(const v1::EventBatch &batch); // made by append()
-	void add(const EventRecord &record, const model::FlowDetails &details = {});
+	void add(const EventRecord &record, const model::FlowDetails &details = {},
+		 std::string_view server_name = {});
 
 	// Returns where a reader starts. One without a position starts at the oldest event, and has lost
 	// none.
@@ -68,8 +69,10 @@ private:
 	struct Chunk {
 		std::uint64_t begin, end; // positions; `begin` advances when events are dropped
 		std::string records = {}, details = {};
+		std::vector<std::string> names = {}; // by record, up to the last one that has a name
 	};
-	void push(std::uint64_t lost, std::string_view records, std::string_view details);
+	void push(std::uint64_t lost, std::string_view records, std::string_view details,
+		  std::string_view name = {});
 
 	const std::uint64_t first_ =
 		std::chrono::nanoseconds(std::chrono::steady_clock::now().time_since_epoch()).count();

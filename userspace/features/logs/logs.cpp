@@ -13,6 +13,8 @@
 #include "telemetry/events/dns_events.h"
 #include "telemetry/events/traffic_events.h"
 
+#include "neuwerk/v1/proxy.pb.h"
+
 #include <sys/utsname.h>
 
 namespace neuwerk::daemon {
@@ -52,6 +54,31 @@ void log_query(logs::Router &router, const telemetry::AnsweredQuery &query)
 	router.publish(topics, line.finish());
 }
 
+void log_request(logs::Router &router, const telemetry::ProxiedRequest &ended)
+{
+	const v1::ProxyRequest &request = ended.request;
+	logs::JsonLine line("request", request.reason().empty() ? Severity::info : Severity::notice,
+			    request.time_ms(), router.node);
+	line.add("result", request.result());
+	line.add("source_address", request.source_address());
+	line.add("source_port", request.source_port());
+	line.add("destination_address", request.destination_address());
+	line.add("destination_port", request.destination_port());
+	line.add("method", request.method());
+	line.add("hostname", request.host());
+	line.add("path", request.path());
+	line.add("query", request.query());
+	line.add("status", request.status());
+	line.add("bytes_out", request.bytes_out());
+	line.add("bytes_in", request.bytes_in());
+	line.add("duration_ms", request.duration_ms());
+	line.add("group_name", ended.group);
+	line.add("rule_name", ended.rule);
+	line.add("generation", request.generation());
+	line.add("reason", request.reason());
+	router.publish(topic::requests, line.finish());
+}
+
 void log_node_change(logs::Router &router, logs::JsonLine line)
 {
 	logs::Record record = line.finish();
@@ -72,7 +99,8 @@ Logs::Logs(Context &context, PolicyComponent &policy, Dns &dns)
 	traffic_ =
 		std::make_unique<logs::TrafficLog>(*router_, [&policy, &dns](dataplane::TrafficEvent &event) {
 			name_event(event, policy.generations());
-			event.hostname = dns.name_of(event.packet.destination);
+			event.hostname = !event.server_name.empty() ? event.server_name
+								    : dns.name_of(event.packet.destination);
 		});
 	subscribe();
 	if (router_->wants(topic::admin))
@@ -118,7 +146,8 @@ void Logs::stop()
 
 bool Logs::needs_backlog() const
 {
-	return !context_.config.dataplane.ports.empty() && router_->wants(~(topic::dns | topic::admin));
+	return !context_.config.dataplane.ports.empty() &&
+	       router_->wants(~(topic::dns | topic::admin | topic::requests));
 }
 
 void Logs::subscribe()
@@ -127,6 +156,9 @@ void Logs::subscribe()
 	if (router_->wants(topic::dns | topic::denials))
 		subscriptions_.push_back(events.subscribe<telemetry::AnsweredQuery>(
 			"logs", [this](const auto &query) { log_query(*router_, query); }));
+	if (router_->wants(topic::requests))
+		subscriptions_.push_back(events.subscribe<telemetry::ProxiedRequest>(
+			"logs", [this](const auto &ended) { log_request(*router_, ended); }));
 	if (needs_backlog())
 		subscriptions_.push_back(
 			events.subscribe<telemetry::BacklogBatch>("logs", [this](const auto &next) {

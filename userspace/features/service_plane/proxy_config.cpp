@@ -95,6 +95,8 @@ void read_proxy(ConfigReader &top, Config &config)
 		read_http_ports(section, out);
 		read_choice(section, "deny_response", "reset", "forbidden", out.answers_forbidden);
 		read_path(section, "upstream_ca", out.upstream_ca);
+		read_upstream(section, out.upstream);
+		section.boolean("log_queries", out.logs_queries);
 		section.number("threads", out.threads, 1, proxy_thread_limit_count);
 		read_path(section, "binary", out.binary);
 		if (out.port != 0 && config.dataplane.ports.empty())
@@ -119,6 +121,8 @@ void explain_proxy(ConfigPage &page, const Config &config)
 	page.line("proxy.http_ports", yaml_list(ports));
 	page.line("proxy.deny_response", proxy.answers_forbidden ? "forbidden" : "reset");
 	page.line("proxy.upstream_ca", yaml_or_null(proxy.upstream_ca));
+	explain_upstream(page, proxy.upstream);
+	page.line("proxy.log_queries", yaml_boolean(proxy.logs_queries));
 	page.line("proxy.threads", proxy.threads == 0 ? "null" : text(proxy.threads), {}, "one per CPU");
 	page.line("proxy.binary", yaml_or_null(proxy.binary), {}, "next to neuwerkd");
 	page.line("tls_intercept.upstream_verify", proxy.verifies_upstream ? "strict" : "insecure");
@@ -126,15 +130,14 @@ void explain_proxy(ConfigPage &page, const Config &config)
 
 Result<> check_proxy(const Config &config)
 {
-	const std::string &path = config.of<ProxyConfig>().upstream_ca;
-	if (path.empty())
+	const auto &proxy = config.of<ProxyConfig>();
+	for (const HostCaConfig &each : proxy.upstream.host_cas)
+		if (const auto pem = read_ca_file("proxy.host_cas", each.path, host_ca_limit_bytes); !pem)
+			return tl::unexpected(pem.error());
+	if (proxy.upstream_ca.empty())
 		return {};
-	const auto content = SystemFiles().read(path);
-	if (!content)
-		return refuse("proxy.upstream_ca: " + content.error().what);
-	if (content->find("-----BEGIN CERTIFICATE-----") == std::string::npos)
-		return refuse(text("proxy.upstream_ca: ", path, " has no PEM certificate"));
-	return {};
+	return read_ca_file("proxy.upstream_ca", proxy.upstream_ca, upstream_ca_limit_bytes)
+		.map([](const std::string &) {});
 }
 
 ProxyUse proxy_use_of(const model::Policy &policy)

@@ -1,7 +1,7 @@
 // Reads the sections `proxy` and `tls_intercept` of config.yaml, and decides which policies need the proxy.
 #pragma once
 
-#include "controller/config/section.h"
+#include "features/service_plane/upstream_config.h"
 #include "policy/model/policy.h"
 
 namespace neuwerk::daemon {
@@ -11,6 +11,8 @@ struct ProxyConfig {
 	std::vector<std::uint16_t> http_ports = {80};
 	bool answers_forbidden = false;
 	bool verifies_upstream = true;
+	bool logs_queries = false;
+	UpstreamConfig upstream;
 	std::string upstream_ca;   // a file; empty: only the system's CAs
 	std::uint32_t threads = 0; // 0: one per CPU
 	std::string binary;        // empty: neuwerk-proxy next to neuwerkd

@@ -45,6 +45,27 @@ TEST_CASE("the explicit port is a host service of the inside, also after config 
 	      "{proto: tcp, port: 3128, side: inside}");
 }
 
+TEST_CASE("a parent proxy and the CAs of hosts survive config explain, and no error repeats a password")
+{
+	const std::string keys = "proxy: {host_cas: [{hosts: ['*.A.test'], path: /a.pem}], parent: {address: "
+				 "'http://p.test:80/', "
+				 "username: 'a b', password: <secrets.p>, except: [.B.test, 192.0.2.1]}}";
+	const Config config =
+		config_with(explain_config(two_arms + keys, {}, proxy_sections).value(), "").value();
+	const UpstreamConfig &upstream = config.of<ProxyConfig>().upstream;
+	CHECK(upstream.host_cas.at(0).hosts.at(0) == "*.a.test");
+	CHECK(upstream.parent.password_secret == "p");
+	CHECK(upstream.parent.exceptions == std::vector<std::string>{".b.test", "192.0.2.1/32"});
+	for (const std::string parent :
+	     {"address: 'http://a:hidden@p.test:80'", "address: 'https://p.test:443'", "address: p.test",
+	      "address: 'p.test:80', username: a, password: hidden", "address: 'p.test:80', username: a",
+	      "except: [a.test]"}) {
+		const auto refused = config_with("proxy: {parent: {" + parent + "}}");
+		REQUIRE_MESSAGE(!refused, parent);
+		CHECK(refused.error().what.find("hidden") == std::string::npos);
+	}
+}
+
 TEST_CASE("on a one-arm port the explicit port needs the internal networks")
 {
 	CHECK(config_with("proxy: {port: 3128}", one_arm).error().what.find("policy.internal_cidr") !=

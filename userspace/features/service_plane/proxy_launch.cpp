@@ -48,12 +48,12 @@ ProxyLaunch proxy_launch_of(const Config &config, const Facts &facts)
 	const auto &proxy = config.of<ProxyConfig>();
 	const PathsConfig &paths = config.paths;
 	std::vector<std::string> command{
-		proxy_binary_of(proxy),      "--bpffs", paths.bpffs, "--run", paths.run, "--threads",
-		text(thread_count_of(proxy))};
+		proxy_binary_of(proxy),       "--bpffs",    paths.bpffs, "--run", paths.run, "--threads",
+		text(thread_count_of(proxy)), "--hold-syns"};
 	const std::string binary_version = version_of_file(command.front());
-	std::string tag = text(binary_version, ',', version_of_file(paths.bpffs + "/proxy_listeners"), ',',
-			       proxy.threads, ',', proxy.port, ',', version_of_file(proxy.upstream_ca), ',',
-			       version_of_file(paths.bpffs + "/nat_config"));
+	std::string tag =
+		text(binary_version, ',', version_of_file(paths.bpffs + "/proxy_listeners"), ',',
+		     proxy.threads, ',', proxy.port, ',', version_of_file(paths.bpffs + "/nat_config"));
 	if (!proxy.upstream_ca.empty())
 		command.insert(command.end(), {"--upstream-ca", proxy.upstream_ca});
 	if (const auto [first, count] = proxy_ports_of(config.dataplane); count != 0) {
@@ -80,6 +80,12 @@ v1::ProxySettings proxy_settings_of(const Config &config, const Facts &facts)
 	v1::ProxySettings settings;
 	settings.set_verifies_upstream(proxy.verifies_upstream);
 	settings.set_answers_forbidden(proxy.answers_forbidden);
+	settings.set_logs_queries(proxy.logs_queries);
+	settings.set_has_parent(!proxy.upstream.parent.address.host.empty());
+	for (const std::string &entry : proxy.upstream.parent.exceptions)
+		settings.add_parent_exceptions(entry);
+	for (std::string &name : inside_ports_of(config))
+		settings.add_inside_devices(std::move(name));
 	settings.set_egress_device(outside_port(config.dataplane).interface);
 	if (const auto dataplane = settings_of(config.dataplane, facts);
 	    dataplane && !dataplane->external.empty())

@@ -46,8 +46,16 @@ void ProxyRunner::begin_watching()
 void ProxyRunner::set_signer(v1::ProxySigner signer)
 {
 	const std::scoped_lock lock(mutex_);
-	signer_ = std::move(signer);
+	*given_.mutable_signer() = std::move(signer);
 	is_check_due_ = true;
+	changed_.notify_all();
+}
+
+void ProxyRunner::set_upstream(v1::ProxyUpstream upstream)
+{
+	const std::scoped_lock lock(mutex_);
+	is_check_due_ |= !given_.has_upstream();
+	*given_.mutable_upstream() = std::move(upstream);
 	changed_.notify_all();
 }
 
@@ -92,7 +100,7 @@ void ProxyRunner::run(const std::stop_token &stop)
 		const bool is_changed = std::exchange(is_check_due_, false);
 		const bool is_due = is_changed || deps_.clock.now() >= due;
 		State next = state_;
-		const auto signer = is_due ? signer_ : std::nullopt;
+		const auto given = is_due ? given_ : v1::ProxySettings();
 		if (!next.is_needed && is_due && deps_.clock.now() - used_ >= retire_delay)
 			state_.fault = State().fault; // It may be stopped now, so await_serving() must wait.
 		lock.unlock();
@@ -101,7 +109,7 @@ void ProxyRunner::run(const std::stop_token &stop)
 		if (is_due) {
 			pause = is_changed || next.fault.empty() ? first_check_pause
 								 : std::min(pause * 3 / 2, check_period);
-			check(next, signer);
+			check(next, given);
 			due = deps_.clock.now() + (next.fault.empty() ? check_period : pause);
 		}
 		lock.lock();
@@ -116,7 +124,7 @@ void ProxyRunner::run(const std::stop_token &stop)
 	}
 }
 
-void ProxyRunner::check(State &state, const std::optional<v1::ProxySigner> &signer)
+void ProxyRunner::check(State &state, const v1::ProxySettings &given)
 {
 	const Instant now = deps_.clock.now();
 	if (state.is_needed || state.status.open_connections() != 0)
@@ -140,7 +148,7 @@ void ProxyRunner::check(State &state, const std::optional<v1::ProxySigner> &sign
 			return;
 	} else {
 		// Verdicts and the explicit port need no steering, so the proxy runs even if that fails.
-		const Result<> installed = install(), supervised = supervise(state, signer);
+		const Result<> installed = install(), supervised = supervise(state, given);
 		outcome = installed ? supervised : installed;
 	}
 	const std::string fault = outcome ? "" : outcome.error().what;
@@ -160,7 +168,7 @@ Result<> ProxyRunner::install()
 		.map([this](auto &&started) { fallback_ = std::forward<decltype(started)>(started); });
 }
 
-Result<> ProxyRunner::supervise(State &state, const std::optional<v1::ProxySigner> &signer)
+Result<> ProxyRunner::supervise(State &state, const v1::ProxySettings &given)
 {
 	const auto facts = facts_of(deps_.config.dataplane);
 	if (!facts || !supervisor_)
@@ -193,13 +201,13 @@ Result<> ProxyRunner::supervise(State &state, const std::optional<v1::ProxySigne
 	if (auto sent = send_blocks(*client_, status->pid()); !sent)
 		return sent;
 	v1::ProxySettings settings = proxy_settings_of(deps_.config, *facts);
-	if (signer)
-		*settings.mutable_signer() = *signer;
+	settings.MergeFrom(given);
+	settings.set_logs_requests(deps_.logs_requests);
 	std::string sent = text(status->pid(), ' ', settings.SerializeAsString());
 	if (sent == sent_settings_ && status->is_configured())
 		return {};
 	status = client_->configure(settings);
-	if (!status && (status.error().kind != ErrorKind::invalid_argument || !signer))
+	if (!status && (status.error().kind != ErrorKind::invalid_argument || !given.has_signer()))
 		return tl::unexpected(status.error());
 	state.ca_fault = status ? "" : status.error().what;
 	state.status = status.value_or(state.status);

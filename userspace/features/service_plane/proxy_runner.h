@@ -30,6 +30,7 @@ public:
 		std::function<void(v1::ProxyBatch &)> on_batch;
 		steering::FallbackListener::OnReset on_reset;
 		std::function<void(v1::AdmissionStatus)> on_admission;
+		bool logs_requests;
 	};
 	struct State {
 		bool is_needed = false;
@@ -48,6 +49,7 @@ public:
 	// Until this call, the proxy keeps its events and queries.
 	void begin_watching();
 	void set_signer(v1::ProxySigner signer);
+	void set_upstream(v1::ProxyUpstream upstream); // for the next check
 	// Returns when a serving proxy has them, or after check_period.
 	void set_blocks(v1::ProxyBlocks blocks);
 	void answer(v1::ProxyAnswer answer);
@@ -57,9 +59,9 @@ public:
 
 private:
 	void run(const std::stop_token &stop);
-	void check(State &state, const std::optional<v1::ProxySigner> &signer);
+	void check(State &state, const v1::ProxySettings &given);
 	[[nodiscard]] Result<> install();
-	[[nodiscard]] Result<> supervise(State &state, const std::optional<v1::ProxySigner> &signer);
+	[[nodiscard]] Result<> supervise(State &state, const v1::ProxySettings &given);
 	[[nodiscard]] Result<> send_blocks(ProxyClient &client, std::uint64_t pid);
 	[[nodiscard]] Result<> retire();
 
@@ -81,7 +83,7 @@ private:
 	mutable std::mutex mutex_; // for the members below
 	std::condition_variable_any changed_;
 	State state_;
-	std::optional<v1::ProxySigner> signer_;
+	v1::ProxySettings given_; // what does not follow from the configuration
 	std::shared_ptr<const v1::ProxyBlocks> blocks_,
 		sent_blocks_; // null: The proxy keeps those that it has.
 	v1::ProxyAnswers answers_;

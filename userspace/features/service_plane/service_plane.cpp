@@ -3,7 +3,9 @@
 
 #include "base/log.h"
 #include "base/printable.h"
+#include "base/resolver/resolver.h"
 #include "base/text.h"
+#include "controller/modes/fabric/fabric_node.h"
 #include "features/blocklist/blocklist.h"
 #include "controller/config/proxy_ports.h"
 #include "controller/host/host.h"
@@ -13,6 +15,7 @@
 #include "features/service_plane/proxy_config.h"
 #include "features/service_plane/proxy_metrics.h"
 #include "features/service_plane/proxy_runner.h"
+#include "features/service_plane/upstream_reader.h"
 #include "features/status/status.h"
 #include "telemetry/events/traffic_events.h"
 
@@ -55,7 +58,11 @@ v1::ProxyAnswer answer_of(std::uint64_t id, const Result<names::Probe> &result)
 		answer.set_is_denied(result->reason != names::Reason::rate_limited &&
 				     result->reason != names::Reason::parse_error);
 		answer.set_error(printable(result->explanation()));
+		const model::Decider denier{result->verdict.group, result->verdict.rule};
+		answer.mutable_denier()->set_group(denier.group_word());
+		answer.mutable_denier()->set_rule(denier.rule_word());
 	} else if (result->addresses.empty()) {
+		answer.set_is_allowed(true);
 		answer.set_error(printable(text("the name has no address: ", result->response,
 						result->why.empty() ? "" : ", ", result->why)));
 	} else {
@@ -81,9 +88,25 @@ v1::ProxyBlocks blocks_of(std::span<const Blocklist::Entry> entries)
 const ConfigSection ServicePlane::config_section{read_proxy, explain_proxy, check_proxy};
 
 ServicePlane::ServicePlane(Context &context, PolicyComponent &policy, InterceptionCa &ca, Dns &dns,
-			   Status &status, Blocklist &blocklist)
+			   Status &status, Blocklist &blocklist, FabricNode &fabric)
     : context_(context), policy_(policy), ca_(ca), dns_(dns), status_(status), blocklist_(blocklist)
 {
+	upstream_ = std::make_unique<UpstreamReader>(UpstreamReader::Dependencies{
+		context.config.of<ProxyConfig>(), context.clock,
+		std::bind_front(&FabricNode::secret, &fabric),
+		std::bind_front(&resolver::Resolver::addresses_of,
+				resolver::Resolver{.stop = lookup_stop_.get_token()})});
+	// The client has a cached answer or another resolver. With a grant, its next attempt reaches the
+	// proxy.
+	subscriptions_.push_back(context.events.subscribe<telemetry::LiveTraffic>(
+		"HTTP rules",
+		[this](const auto &live) {
+			if (const Address &client = live.event.packet.source;
+			    guarded_rules_.lacked_grant(live.event))
+				dns_.resolve({live.event.server_name, client.is_ipv4()}, client,
+					     [](const auto &) {});
+		},
+		[this] { return intercepts_.load(); }));
 	ca.on_change([this](const SigningMaterial &material) {
 		v1::ProxySigner signer;
 		signer.set_chain_pem(material.chain_pem);
@@ -105,6 +128,8 @@ Result<> ServicePlane::start(Phase phase)
 	const Config &config = context_.config;
 	if (phase == Phase::enforce && runner_) // The DNS proxy can now answer the queries that have waited.
 		runner_->begin_watching();
+	if (phase == Phase::connect && runner_)
+		follow_upstream();
 	if (phase != Phase::restore || config.dataplane.ports.empty())
 		return {};
 	const auto &proxy = config.of<ProxyConfig>();
@@ -118,7 +143,8 @@ Result<> ServicePlane::start(Phase phase)
 		ProxyRunner::Dependencies{config, context_.clock, [this] { return dns_.listeners(); },
 					  std::bind_front(&ServicePlane::on_batch, this),
 					  std::bind_front(&ServicePlane::on_reset, this),
-					  std::bind_front(&Status::set_proxy_admission, &status_)},
+					  std::bind_front(&Status::set_proxy_admission, &status_),
+					  context_.events.has_subscriber<telemetry::ProxiedRequest>()},
 		std::move(*steering));
 	blocklist_.on_change([this](std::span<const Blocklist::Entry> entries) {
 		runner_->set_blocks(blocks_of(entries));
@@ -127,8 +153,20 @@ Result<> ServicePlane::start(Phase phase)
 	return {};
 }
 
+void ServicePlane::follow_upstream()
+{
+	const auto &proxy = context_.config.of<ProxyConfig>();
+	if (proxy.upstream_ca.empty() && proxy.upstream.host_cas.empty() &&
+	    proxy.upstream.parent.address.host.empty())
+		return runner_->set_upstream({});
+	upstream_thread_.emplace().start(UpstreamReader::read_period,
+					 [this] { runner_->set_upstream(upstream_->read()); });
+}
+
 void ServicePlane::stop()
 {
+	lookup_stop_.request_stop();
+	upstream_thread_.reset();
 	if (runner_)
 		runner_->stop();
 }
@@ -158,8 +196,10 @@ Result<> ServicePlane::swap_policy(const PolicySwap &swap, const std::function<R
 	}
 	Result<> activated = activate();
 	require(activated ? use.needs_proxy : was_needed);
-	if (activated)
+	if (activated) {
 		intercepts_ = use.intercepts;
+		guarded_rules_.follow(*swap.policy);
+	}
 	return activated;
 }
 
@@ -176,6 +216,14 @@ void ServicePlane::on_batch(v1::ProxyBatch &batch)
 {
 	for (const v1::ProxyQuery &query : batch.queries())
 		resolve(query);
+	for (const v1::ProxyRequest &request : batch.requests()) {
+		dataplane::TrafficEvent rule{
+			.generation = request.generation(), .group = request.group(), .rule = request.rule()};
+		name_event(rule, policy_.generations());
+		context_.events.publish([&] {
+			return telemetry::ProxiedRequest{request, rule.group_name, rule.rule_name};
+		});
+	}
 	if (!context_.startup.is_serving)
 		return;
 	for (const v1::Event &message : batch.events())
@@ -250,6 +298,8 @@ void ServicePlane::add_checks(Checks &checks) const
 	check.ok = check.detail.empty();
 	if (check.ok)
 		check.detail = ca_problem();
+	if (check.detail.empty())
+		check.detail = upstream_->problem();
 	check.is_warning = check.ok && !check.detail.empty();
 	if (check.detail.empty())
 		check.detail = is_needed_ && runner_

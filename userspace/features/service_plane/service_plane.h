@@ -1,8 +1,9 @@
 // Runs the service plane as a component: the process neuwerk-proxy, and the steering that feeds it.
 #pragma once
 
+#include "base/loop_thread.h"
 #include "controller/component/context.h"
-#include "dataplane/events/traffic_event.h"
+#include "features/service_plane/guarded_rules.h"
 
 #include <atomic>
 #include <memory>
@@ -19,20 +20,22 @@ namespace neuwerk::daemon {
 
 class Blocklist;
 class Dns;
+class FabricNode;
 class InterceptionCa;
 class PolicyComponent;
 class ProxyRunner;
 class Status;
+class UpstreamReader;
 struct ConfigSection;
 
 // Nothing runs or is installed until the policy or proxy.port needs it.
 class ServicePlane final : public Component {
 public:
-	using Dependencies = Needs<PolicyComponent, InterceptionCa, Dns, Status, Blocklist>;
+	using Dependencies = Needs<PolicyComponent, InterceptionCa, Dns, Status, Blocklist, FabricNode>;
 	static const ConfigSection config_section;
 
 	ServicePlane(Context &context, PolicyComponent &policy, InterceptionCa &ca, Dns &dns, Status &status,
-		     Blocklist &blocklist);
+		     Blocklist &blocklist, FabricNode &fabric);
 	~ServicePlane() override;
 
 	[[nodiscard]] Result<> start(Phase phase) override;
@@ -44,6 +47,7 @@ public:
 
 private:
 	void require(bool is_needed_by_policy);
+	void follow_upstream();
 	void on_batch(v1::ProxyBatch &batch);
 	template <typename Event>
 	void publish(dataplane::TrafficEvent event);
@@ -62,6 +66,11 @@ private:
 	std::string start_fault_;             // why a node with data ports has no runner
 	std::atomic<bool> is_needed_ = false, intercepts_ = false;
 	std::atomic<std::uint64_t> reset_count_ = 0;
+	std::stop_source lookup_stop_;
+	std::unique_ptr<UpstreamReader> upstream_;
+	std::optional<LoopThread> upstream_thread_;
+	GuardedRules guarded_rules_;
+	telemetry::Subscriptions subscriptions_;
 };
 
 // Stops the proxy and removes the steering, for `neuwerkd uninstall`.

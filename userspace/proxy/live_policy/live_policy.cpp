@@ -2,6 +2,7 @@
 #include "proxy/live_policy/live_policy.h"
 
 #include "dataplane/flows/external_address.h"
+#include "dataplane/flows/flow_plan.h"
 #include "dataplane/flows/name_condition.h"
 #include "policy/model/abi_address.h"
 #include "policy/model/bank_tail.h"
@@ -109,6 +110,18 @@ Selection LivePolicy::select(const Connection &connection, bool is_granted) cons
 			return selection;
 	}
 	return {};
+}
+
+bool LivePolicy::is_internal(const Address &server) const
+{
+	return dataplane::is_internal(memory_, generation(), model::to_abi(server));
+}
+
+void LivePolicy::set_anchors(TrustAnchors system)
+{
+	const std::scoped_lock lock(mutex_);
+	system_ = std::move(system);
+	rules_.reset();
 }
 
 Result<std::optional<Address>> LivePolicy::external_address_of(const Address &client) const

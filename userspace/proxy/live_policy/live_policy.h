@@ -27,13 +27,15 @@ public:
 	[[nodiscard]] Selection select(const Connection &connection, bool is_granted = false) const;
 	// Returns the client's external address, or nullopt without NAT. Fails if its pool has no address.
 	[[nodiscard]] Result<std::optional<Address>> external_address_of(const Address &client) const;
+	[[nodiscard]] bool is_internal(const Address &server) const;
+	void set_anchors(TrustAnchors system); // for later selections
 
 private:
 	[[nodiscard]] std::shared_ptr<const Rules> rules_of(std::uint32_t generation) const;
 
 	dataplane::DataplaneMemory memory_;
-	TrustAnchors system_;
 	mutable std::mutex mutex_; // for the members below
+	TrustAnchors system_;
 	mutable std::shared_ptr<const Rules> rules_;
 	mutable std::string image_; // of rules_
 	mutable std::uint32_t rules_generation_ = 0;

@@ -4,6 +4,7 @@
 #include "base/address.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "policy/inspection/openssl.h"
 
 #include "neuwerk/v1/proxy.grpc.pb.h"
 
@@ -34,12 +35,59 @@ void add_counters(const Counters &counters, v1::ProxyStatus &status)
 		status.add_refusals(count);
 }
 
+bool has_certificate(const std::string &pem)
+{
+	const bool has_one = !inspection::certificates_in(pem).empty();
+	if (!has_one)
+		log::warning("a file of proxy.upstream_ca or proxy.host_cas has no valid certificate, and is "
+			     "ignored");
+	return has_one;
+}
+
+void update_cas(Settings &settings, const v1::ProxyUpstream &wanted)
+{
+	if (wanted.ca_pem().empty())
+		settings.upstream_ca_pem.clear();
+	else if (has_certificate(wanted.ca_pem()))
+		settings.upstream_ca_pem = {wanted.ca_pem()};
+	settings.host_cas.clear();
+	for (const v1::ProxyHostCa &each : wanted.host_cas())
+		if (has_certificate(each.pem()))
+			settings.host_cas.push_back({{each.hosts().begin(), each.hosts().end()}, each.pem()});
+}
+
+Parent updated(Parent parent, const v1::ProxySettings &wanted)
+{
+	if (wanted.has_upstream())
+		parent = {.authorization = wanted.upstream().parent_authorization()};
+	for (const std::string &written : wanted.upstream().parent_endpoints())
+		if (const auto endpoint = parse_endpoint(written))
+			parent.endpoints.push_back(*endpoint);
+	parent.except_hosts.clear();
+	parent.except_networks.clear();
+	for (const std::string &entry : wanted.parent_exceptions())
+		if (const auto network = parse_network(entry))
+			parent.except_networks.push_back(*network);
+		else
+			parent.except_hosts.push_back(entry);
+	return parent;
+}
+
 Settings updated(Settings settings, const v1::ProxySettings &wanted)
 {
 	if (wanted.has_signer()) {
 		settings.ca_chain_pem = wanted.signer().chain_pem();
 		settings.ca_key_pem = wanted.signer().key_pem();
 	}
+	if (wanted.has_upstream())
+		update_cas(settings, wanted.upstream());
+	if (wanted.has_parent())
+		settings.parent = updated(settings.parent.value_or(Parent()), wanted);
+	else
+		settings.parent.reset();
+	settings.inside_devices.assign(wanted.inside_devices().begin(), wanted.inside_devices().end());
+	settings.logs_requests = wanted.logs_requests();
+	settings.logs_queries = wanted.logs_queries();
 	settings.verifies_upstream = wanted.verifies_upstream();
 	settings.answers_forbidden = wanted.answers_forbidden();
 	settings.egress_device = wanted.egress_device();
@@ -147,10 +195,14 @@ private:
 			if (!deps_.engine.configure(settings))
 				return outcome;
 		}
+		if (settings.upstream_ca_pem != settings_.upstream_ca_pem)
+			deps_.on_upstream_ca(settings.upstream_ca_pem);
 		settings_ = std::move(settings);
 		has_ca_ = !settings_.ca_chain_pem.empty();
 		if (!is_configured_.exchange(true)) {
 			is_configured_.notify_all();
+			if (deps_.syns)
+				deps_.engine.connect_first(deps_.syns);
 			deps_.engine.listen(ListenerKind::transparent,
 					    std::move(deps_.transparent_listeners));
 			deps_.engine.listen(ListenerKind::explicit_proxy,

@@ -17,6 +17,8 @@ public:
 		Settings settings; // those that Configure does not set
 		// The engine gets them with its first settings. Until then, connections wait in the backlog.
 		std::vector<Fd> transparent_listeners, explicit_listeners;
+		std::shared_ptr<SynSource> syns;                                  // may be null
+		std::function<void(std::span<const std::string>)> on_upstream_ca; // when it has changed
 	};
 
 	explicit ControlServer(Dependencies dependencies);

@@ -113,7 +113,8 @@ void add_flow_event(dataplane::Backlog &backlog, const FlowRecord &flow)
 	const Address &external = flow.external.address;
 	backlog.add({event, traffic.packets_out, traffic.bytes_out, traffic.packets_in, traffic.bytes_in},
 		    {.external_be = external.is_ipv4() ? htonl(external.to_ipv4()) : 0,
-		     .age_ms = age_ms_of(flow)});
+		     .age_ms = age_ms_of(flow)},
+		    flow.server_name);
 }
 
 std::unique_ptr<grpc::Service> make_flow_service(const Flows &flows, dataplane::Backlog &backlog)

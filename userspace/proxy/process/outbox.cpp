@@ -19,6 +19,53 @@ std::string bounded_text(std::string_view untrusted)
 	return printable(untrusted.substr(0, Outbox::text_limit_bytes));
 }
 
+// Servers put session ids into `;parameters`.
+std::string path_text(std::string_view path)
+{
+	return bounded_text(inspection::without_parameters(path));
+}
+
+nw_decision denial_of(const v1::ProxyAnswer &answer)
+{
+	const auto group = answer.has_denier() ? static_cast<__u16>(answer.denier().group()) : NW_NO_GROUP;
+	const __u32 rule = answer.has_denier() ? answer.denier().rule() : NW_NO_RULE;
+	return {.verdict = static_cast<__u8>(rule == NW_NO_RULE ? NW_VERDICT_denied_by_default
+								: NW_VERDICT_denied_by_rule),
+		.flags = NW_DECISION_RAW_DENY,
+		.group = group,
+		.rule = rule};
+}
+
+v1::ProxyRequest message_of(const RequestRecord &record)
+{
+	const model::Packet &packet = record.packet;
+	v1::ProxyRequest request;
+	request.set_time_ms(unix_ms());
+	request.set_source_address(format_address(packet.source));
+	request.set_source_port(packet.source_port);
+	if (!packet.destination.is_unspecified() &&
+	    packet.destination != model::placeholder_for(packet.source))
+		request.set_destination_address(format_address(packet.destination));
+	request.set_destination_port(packet.destination_port);
+	request.set_method(bounded_text(record.method));
+	request.set_host(record.host.empty() ? request.destination_address() : bounded_text(record.host));
+	request.set_path(path_text(record.path));
+	request.set_query(bounded_text(record.query));
+	request.set_status(record.status);
+	request.set_bytes_out(record.bytes_out);
+	request.set_bytes_in(record.bytes_in);
+	request.set_duration_ms(record.duration / std::chrono::milliseconds(1));
+	request.set_result(record.is_refused               ? "denied"
+			   : record.reason == Reason::none ? "allowed"
+							   : "audited");
+	if (record.reason != Reason::none)
+		request.set_reason(std::string(inspection::row_of(record.reason).name));
+	request.set_generation(record.generation);
+	request.set_group(record.decision.group);
+	request.set_rule(record.decision.rule);
+	return request;
+}
+
 std::size_t packet_verdict(const inspection::Verdict &verdict)
 {
 	if (verdict.is_audited())
@@ -58,15 +105,16 @@ void describe(const Report &report, v1::Event &event)
 	event.set_reason(std::string(inspection::row_of(report.verdict.reason).name));
 	event.set_detail(detail_of(report.verdict));
 	event.set_method(bounded_text(report.method));
-	event.set_path(bounded_text(report.path));
+	event.set_path(path_text(report.path));
 }
 
 } // namespace
 
 void Outbox::report(const Report &report)
 {
-	const bool is_watched = sets_.is_watched(report.connection.packet.destination) ||
-				sets_.is_watched(report.connection.name);
+	const bool is_watched =
+		!report.is_repeated && (sets_.is_watched(report.connection.packet.destination) ||
+					sets_.is_watched(report.connection.name));
 	const std::scoped_lock lock(mutex_);
 	if (report.verdict.reason == Reason::none) {
 		if (is_watched && batch_.watched_size() < event_limit_count)
@@ -88,6 +136,18 @@ void Outbox::report(const Report &report)
 	}
 }
 
+void Outbox::log(const RequestRecord &record)
+{
+	v1::ProxyRequest request = message_of(record);
+	const std::scoped_lock lock(mutex_);
+	if (requests_.size() < request_limit_count)
+		requests_.push_back(std::move(request));
+	else
+		lost_count_++;
+	if (requests_.size() == request_batch_count)
+		has_work_.notify_all();
+}
+
 void Outbox::add(v1::Event event)
 {
 	const std::scoped_lock lock(mutex_);
@@ -103,16 +163,20 @@ void Outbox::resolve(const Address &client, const std::string &name, Dependencie
 	std::unique_lock lock(mutex_);
 	if (queries_.size() >= query_limit_count) {
 		lock.unlock();
-		return done(fail(ErrorKind::resource_exhausted, "too many names are being resolved"));
+		return done({.problem = "too many names are being resolved"});
 	}
 	queries_.emplace(++last_id_, Query{client, name, std::move(done), clock_.now() + query_timeout});
-	has_query_.notify_all();
+	has_work_.notify_all();
 }
 
 v1::ProxyBatch Outbox::take(Duration wait)
 {
 	std::unique_lock lock(mutex_);
-	has_query_.wait_for(lock, wait, [this] { return sent_id_ != last_id_; });
+	has_work_.wait_for(lock, wait, [this] {
+		return sent_id_ != last_id_ || requests_.size() >= request_batch_count;
+	});
+	for (std::size_t i = 0; i < request_batch_count && !requests_.empty(); i++, requests_.pop_front())
+		*batch_.add_requests() = std::move(requests_.front());
 	for (const auto &[rule, count] : std::exchange(hits_, {})) {
 		v1::ProxyHits &hits = *batch_.add_hits();
 		hits.set_generation(std::get<0>(rule));
@@ -137,13 +201,13 @@ void Outbox::answer(const v1::ProxyAnswer &answer)
 	lock.unlock();
 	if (query.empty())
 		return;
-	if (!answer.error().empty() && !answer.is_denied()) // The engine takes no address for a denial.
-		return query.mapped().done(fail(ErrorKind::not_found, answer.error()));
-	std::vector<Address> addresses;
+	Resolution found{.problem = answer.error(), .is_allowed = answer.is_allowed()};
+	if (answer.is_denied())
+		found.denial = denial_of(answer);
 	for (const std::string &written : answer.addresses())
 		if (const auto address = parse_address(written))
-			addresses.push_back(*address);
-	query.mapped().done(std::move(addresses));
+			found.addresses.push_back(*address);
+	query.mapped().done(std::move(found));
 }
 
 void Outbox::repeat_queries()
@@ -158,8 +222,7 @@ void Outbox::expire_queries()
 	while (!queries_.empty() && queries_.begin()->second.deadline <= clock_.now()) {
 		const auto query = queries_.extract(queries_.begin());
 		lock.unlock();
-		query.mapped().done(
-			fail(ErrorKind::unavailable, "neuwerkd has not resolved the name in time"));
+		query.mapped().done({.problem = "neuwerkd has not resolved the name in time"});
 		lock.lock();
 	}
 }

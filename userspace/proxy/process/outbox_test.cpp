@@ -19,7 +19,7 @@ struct Fixture {
 						     .destination = ipv4(0xc0000201),
 						     .destination_port = 443},
 					  .name = "a.test"};
-	std::vector<Result<std::vector<Address>>> results;
+	std::vector<Resolution> results;
 
 	void report(Step step, Reason reason, std::string_view path = "/")
 	{
@@ -30,9 +30,7 @@ struct Fixture {
 	void resolve()
 	{
 		outbox.resolve(connection.packet.source, "a.test",
-			       [this](Result<std::vector<Address>> result) {
-				       results.push_back(std::move(result));
-			       });
+			       [this](Resolution result) { results.push_back(std::move(result)); });
 	}
 };
 
@@ -75,6 +73,20 @@ TEST_CASE_FIXTURE(Fixture, "events beyond the limit are counted, and the next ev
 	CHECK(outbox.lost_count() == 5);
 }
 
+TEST_CASE_FIXTURE(Fixture,
+		  "the access log leaves in batches, without session ids, and counts what does not fit")
+{
+	for (std::size_t i = 0; i < Outbox::request_limit_count + 3; i++)
+		outbox.log({.packet = connection.packet, .path = "/a;jsessionid=1/b"});
+	CHECK(outbox.lost_count() == 3);
+	for (std::size_t i = 0; i < Outbox::request_limit_count; i += Outbox::request_batch_count) {
+		const v1::ProxyBatch batch = outbox.take({});
+		REQUIRE(batch.requests_size() == Outbox::request_batch_count);
+		CHECK(batch.requests(0).path() == "/a/b");
+	}
+	CHECK(outbox.take({}).requests().empty());
+}
+
 TEST_CASE_FIXTURE(Fixture, "a query is sent once for each reader, and answered once")
 {
 	resolve();
@@ -87,7 +99,7 @@ TEST_CASE_FIXTURE(Fixture, "a query is sent once for each reader, and answered o
 	outbox.answer(answer);
 	outbox.answer(answer);
 	REQUIRE(results.size() == 1);
-	CHECK(results[0].value() == std::vector{ipv4(0xc0000201)});
+	CHECK(results[0].addresses == std::vector{ipv4(0xc0000201)});
 }
 
 TEST_CASE_FIXTURE(Fixture, "queries fail beyond their limit and after their timeout")
@@ -96,11 +108,11 @@ TEST_CASE_FIXTURE(Fixture, "queries fail beyond their limit and after their time
 		resolve();
 	outbox.expire_queries();
 	REQUIRE(results.size() == 1);
-	CHECK(results[0].error().kind == ErrorKind::resource_exhausted);
+	CHECK(results[0].problem.starts_with("too many"));
 	clock.advance(Outbox::query_timeout);
 	outbox.expire_queries();
 	CHECK(results.size() == Outbox::query_limit_count + 1);
-	CHECK(results.back().error().kind == ErrorKind::unavailable);
+	CHECK(results.back().problem.ends_with("in time"));
 }
 
 } // namespace neuwerk::proxy

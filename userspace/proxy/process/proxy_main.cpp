@@ -10,6 +10,7 @@
 #include "proxy/flows.h"
 #include "proxy/process/confinement.h"
 #include "proxy/process/control_server.h"
+#include "proxy/process/held_syns.h"
 #include "proxy/process/snat_flows.h"
 #include "proxy/steering/listeners.h"
 #include "policy/sets/tables/set_file.h"
@@ -32,6 +33,7 @@ struct Options {
 	std::string bpffs = "/sys/fs/bpf/neuwerk", run = "/run/neuwerk", log_level = "info";
 	std::string upstream_ca, tag;
 	unsigned threads = 1;
+	bool holds_syns = false;
 	std::uint16_t port = 0, first_source_port = 0, source_port_count = 0;
 	std::vector<std::string> interfaces;
 };
@@ -51,6 +53,7 @@ void describe(CLI::App &app, Options &options)
 	app.add_option("--first-source-port", options.first_source_port, "first port for IPv4 connections");
 	app.add_option("--source-ports", options.source_port_count,
 		       "number of these ports; 0: the kernel chooses");
+	app.add_flag("--hold-syns", options.holds_syns, "accept a client only after its server has accepted");
 	app.add_option("--tag", options.tag, "text by which neuwerkd recognises this process");
 }
 
@@ -126,14 +129,16 @@ std::vector<Fd> listen_explicitly(const Options &options)
 }
 
 // A connection needs two descriptors. The fair shares must apply before those run out.
-Settings settings_of(const Options &options, std::vector<std::string> upstream_ca, const SnatFlows &snat)
+Settings settings_of(const Options &options, std::vector<std::string> upstream_ca, const SnatFlows &snat,
+		     const inspection::LivePolicy &policy)
 {
 	constexpr std::size_t other_descriptor_count = 512; // for probes, listeners and threads
 	Settings settings{.upstream_ca_pem = std::move(upstream_ca),
 			  .first_source_port = options.first_source_port,
 			  .source_port_count = options.source_port_count,
 			  .kernel_port_count = NW_HOST_PORT_COUNT,
-			  .is_used_by_snat = std::bind_front(&SnatFlows::holds, &snat)};
+			  .is_used_by_snat = std::bind_front(&SnatFlows::holds, &snat),
+			  .is_internal = std::bind_front(&inspection::LivePolicy::is_internal, &policy)};
 	const auto descriptors = static_cast<std::size_t>(sysconf(_SC_OPEN_MAX));
 	const std::size_t usable = descriptors - std::min(descriptors / 2, other_descriptor_count);
 	settings.connection_limit_count = std::min(settings.connection_limit_count, usable / 2);
@@ -161,7 +166,7 @@ void report_throttled(Flows &flows, dataplane::Backlog &backlog, Outbox &outbox)
 	std::vector<dataplane::Map> maps;
 	const sets::SetFile set_file = sets::SetFile::open_for_reading(options.run);
 	const dataplane::DataplaneMemory memory = open_memory(options.bpffs, maps, set_file.tables());
-	const inspection::LivePolicy policy(memory, inspection::TrustAnchors::of_system(upstream_ca));
+	inspection::LivePolicy policy(memory, inspection::TrustAnchors::of_system(upstream_ca));
 	SnatFlows snat = open_snat_flows(options, *memory.config, maps);
 	const SystemClock clock;
 	Outbox outbox(clock, set_file.tables());
@@ -174,16 +179,23 @@ void report_throttled(Flows &flows, dataplane::Backlog &backlog, Outbox &outbox)
 		       .sets_version = [&] { return policy.sets_version(); },
 		       .source_of = std::bind_front(&inspection::LivePolicy::external_address_of, &policy),
 		       .limits = [&] { return memory.nat ? memory.nat->limits : nw_admission_limits{}; },
-		       .record = [&](const FlowRecord &flow) { add_flow_event(backlog, flow); }},
+		       .record = [&](const FlowRecord &flow) { add_flow_event(backlog, flow); },
+		       .log = std::bind_front(&Outbox::log, &outbox)},
 		      options.threads);
+	std::vector<Fd> listeners =
+		required(steering::listen_transparently(options.bpffs, NW_LISTENER_PROXY));
+	const auto syns = options.holds_syns ? required(hold_syns(listeners)) : nullptr;
 	ControlServer control({.engine = engine,
 			       .outbox = outbox,
 			       .backlog = backlog,
 			       .tag = options.tag,
-			       .settings = settings_of(options, upstream_ca, snat),
-			       .transparent_listeners = required(
-				       steering::listen_transparently(options.bpffs, NW_LISTENER_PROXY)),
-			       .explicit_listeners = listen_explicitly(options)});
+			       .settings = settings_of(options, upstream_ca, snat, policy),
+			       .transparent_listeners = std::move(listeners),
+			       .explicit_listeners = listen_explicitly(options),
+			       .syns = syns,
+			       .on_upstream_ca = [&](auto pem) {
+				       policy.set_anchors(inspection::TrustAnchors::of_system(pem));
+			       }});
 	required(control.listen(options.run + "/proxy.sock"));
 	Fd verdict_socket = required(inspection::VerdictServer::listen(options.run));
 	required(leave_root());

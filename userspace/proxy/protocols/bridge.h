@@ -3,6 +3,7 @@
 // A bridge has no socket, clock or policy. It gets them from a Transport and a RequestPolicy.
 #pragma once
 
+#include "abi/policy.h"
 #include "base/clock.h"
 #include "policy/inspection/reason.h"
 #include "proxy/protocols/message.h"
@@ -54,15 +55,28 @@ public:
 	virtual void enter_tunnel(std::string_view first_bytes) = 0;
 };
 
+// What the access log says of an exchange.
+struct Outcome {
+	std::optional<Instant> started;   // none: the exchange is not logged
+	std::uint64_t bytes_from[2] = {}; // of the bodies, by Side
+	unsigned status = 0;              // that the client has got
+	inspection::Reason reason = inspection::Reason::none;
+	bool is_refused = false, is_reported = false, is_audit_reported = false;
+	std::uint32_t generation = 0;
+	nw_decision decision = {.group = NW_NO_GROUP, .rule = NW_NO_RULE};
+};
+
 // One request with its response.
 struct Exchange {
 	Head request, response;
 	Resource resource;
 	bool has_response = false; // `response` is the complete, final head.
 
+	Outcome outcome;
+
 	// The RequestPolicy maintains these.
 	std::shared_ptr<Selected> selected;
-	bool needs_response = false, is_audit_reported = false;
+	bool needs_response = false;
 };
 
 struct Refusal {
@@ -73,25 +87,34 @@ struct Refusal {
 	[[nodiscard]] std::string body() const;
 };
 
+// How a request is sent to a parent proxy instead of the server.
+struct ViaParent {
+	std::string origin;        // such as http://example.com:8080
+	std::string authorization; // empty: none
+};
+
 struct Admission {
 	bool is_pending = false; // Ask again in the next Bridge::advance().
 	std::optional<Refusal> refusal = {};
+	std::optional<ViaParent> via_parent = {};
 };
 
 // Every refusal that it returns has been reported.
 class RequestPolicy {
 public:
 	virtual ~RequestPolicy() = default;
-	// Only requests on the explicit port can be pending. The server is written to only after an
+	// Only HTTP/1 requests can be pending. The server is written to only after an
 	// admission.
 	[[nodiscard]] virtual Admission admit(Exchange &exchange) = 0;
 	[[nodiscard]] virtual std::optional<Refusal> check_response(Exchange &exchange) = 0;
 	// Evaluates a running exchange under a new policy.
 	[[nodiscard]] virtual std::optional<Refusal> recheck(Exchange &exchange) = 0;
 	// Reports a refusal that is not the policy's.
-	virtual Refusal refuse(inspection::Reason reason, std::string detail, const Exchange *exchange) = 0;
-	// Whether no HTTP rule applies to the host of an admitted request.
-	[[nodiscard]] virtual bool allows_any_upgrade(Exchange &exchange) = 0;
+	virtual Refusal refuse(inspection::Reason reason, std::string detail, Exchange *exchange) = 0;
+	// Whether an admitted request may switch to a protocol other than WebSocket.
+	[[nodiscard]] virtual bool allows_upgrade(Exchange &exchange) = 0;
+	// Logs an exchange that has ended in any way. A bridge also calls this from its destructor.
+	virtual void complete(Exchange &exchange) = 0;
 	// Whether a refused request gets a response instead of a reset.
 	[[nodiscard]] virtual bool answers_refusals() const = 0;
 };
@@ -106,6 +129,8 @@ public:
 	[[nodiscard]] virtual bool wants_bytes(Side from) const = 0;
 	// Ends the running exchanges that the current policy denies.
 	virtual void recheck() {}
+	// Ends the connection because the server has failed. Running requests get the refusal.
+	virtual void abort(const Refusal &refusal) = 0;
 	// Applies timeouts and frees unused buffers. Call it about once a second.
 	virtual void sweep() {}
 	[[nodiscard]] virtual std::size_t held_bytes() const = 0;

@@ -20,7 +20,8 @@ namespace {
 using inspection::Reason;
 using ReadStep = Http1Reader::Step;
 
-constexpr unsigned switching_protocols = 101, continue_status = 100, first_final_status = 200;
+constexpr unsigned switching_protocols = 101, continue_status = 100, first_final_status = 200,
+		   first_error_status = 400, proxy_login_status = 407;
 
 std::string_view phrase_of(unsigned status)
 {
@@ -42,7 +43,7 @@ std::string_view phrase_of(unsigned status)
 bool may_carry_requests(const std::string &upgrade)
 {
 	return upgrade.find(',') != std::string::npos || upgrade.starts_with("h2") ||
-	       upgrade.starts_with("http") || upgrade.starts_with("tls") || upgrade.starts_with("spdy");
+	       upgrade.starts_with("http") || upgrade.starts_with("tls");
 }
 
 // The server then answers in HTTP/1.1, as every client that offers an upgrade must expect.
@@ -55,11 +56,31 @@ void remove_upgrade(Fields &fields)
 		fields.add("Connection", "close");
 }
 
+// The rules and the logs never see the credentials.
+std::string serialized_for_parent(const Exchange &exchange, const ViaParent &parent)
+{
+	const std::string &target = exchange.resource.target;
+	Head head{.method = exchange.request.method,
+		  .target = parent.origin + (target == "*" ? "" : target),
+		  .minor_version = exchange.request.minor_version};
+	for (const auto &[name, value] : exchange.request.fields.all())
+		head.fields.add(name, value);
+	head.fields.remove("proxy-authorization");
+	if (!parent.authorization.empty())
+		head.fields.add("Proxy-Authorization", parent.authorization);
+	return serialized(head);
+}
+
 class Http1Bridge final : public Bridge {
 public:
 	Http1Bridge(Transport &transport, RequestPolicy &policy, bool is_explicit)
 	    : transport_(transport), policy_(policy), is_explicit_(is_explicit), waits_since_(transport.now())
 	{
+	}
+
+	~Http1Bridge() override
+	{
+		policy_.complete(exchange_);
 	}
 
 	void receive(Side from, std::string_view bytes) override
@@ -104,6 +125,13 @@ public:
 			return;
 		if (const auto refusal = policy_.recheck(exchange_))
 			answer(*refusal);
+	}
+
+	void abort(const Refusal &refusal) override
+	{
+		exchange_.outcome.reason = refusal.reason;
+		exchange_.outcome.is_refused = true;
+		answer(refusal);
 	}
 
 	void sweep() override
@@ -152,8 +180,14 @@ private:
 		if (request_ == Stage::body)
 			return read_body(client_side, input);
 		if (is_upgraded_)
-			transport_.output(server_side).write(std::exchange(input, {}));
+			relay(client_side, std::exchange(input, {}));
 		return false;
+	}
+
+	void relay(Side from, std::string_view bytes)
+	{
+		exchange_.outcome.bytes_from[from] += bytes.size();
+		transport_.output(opposite(from)).write(bytes);
 	}
 
 	bool read_request_head(std::string_view &input)
@@ -175,9 +209,9 @@ private:
 		if (connects && !is_explicit_)
 			return refuse(Reason::bad_request,
 				      "CONNECT is accepted only on the explicit proxy port");
-		if (is_explicit_ && !connects && exchange_.resource.url_scheme != "http")
+		if (is_explicit_ && !connects && exchange_.resource.url_scheme.empty())
 			return refuse(Reason::bad_request,
-				      "this is a proxy port: send CONNECT or an http:// URL");
+				      "this is a proxy port: send CONNECT or a whole URL");
 		if (is_explicit_ && !connects)
 			address_origin_server();
 		return true;
@@ -213,7 +247,10 @@ private:
 			upgrade_.clear();
 			remove_upgrade(fields);
 		}
-		transport_.output(server_side).write(serialized(exchange_.request));
+		has_parent_ = admission.via_parent.has_value();
+		transport_.output(server_side)
+			.write(admission.via_parent ? serialized_for_parent(exchange_, *admission.via_parent)
+						    : serialized(exchange_.request));
 		request_ = Stage::body;
 		response_ = Stage::head;
 		return true;
@@ -222,7 +259,7 @@ private:
 	bool may_upgrade()
 	{
 		return upgrade_ == "websocket" ||
-		       (!may_carry_requests(upgrade_) && policy_.allows_any_upgrade(exchange_));
+		       (!may_carry_requests(upgrade_) && policy_.allows_upgrade(exchange_));
 	}
 
 	bool read_response(std::string_view &input)
@@ -233,7 +270,10 @@ private:
 			return read_body(server_side, input);
 		const std::string_view bytes = std::exchange(input, {});
 		if (is_upgraded_)
-			transport_.output(client_side).write(bytes);
+			relay(server_side, bytes);
+		else if (!has_completed_exchange_ && response_ == Stage::idle && !bytes.empty() &&
+			 !bytes.starts_with("HTTP/"))
+			refuse(Reason::bad_response, "the server speaks first, so its protocol is not HTTP");
 		else if (bytes.find_first_not_of("\r\n") != std::string_view::npos)
 			finish(End::clean); // It answers no request. Servers send a 408 before they close.
 		return false;
@@ -259,12 +299,16 @@ private:
 				 lower(*response.fields.find("upgrade")) != upgrade_))
 			return refuse(Reason::bad_response,
 				      "the server switched to a protocol that was not offered");
+		if (has_parent_ && response.status == proxy_login_status)
+			return refuse(Reason::upstream_failed,
+				      "the parent proxy answered 407: check proxy.parent.password");
 		exchange_.has_response = true;
 		if (const auto refusal = policy_.check_response(exchange_)) {
 			answer(*refusal);
 			return false;
 		}
 		transport_.output(client_side).write(serialized(response));
+		exchange_.outcome.status = response.status;
 		is_upgraded_ = switches;
 		response_ = switches ? Stage::done : Stage::body;
 		return true;
@@ -273,7 +317,9 @@ private:
 	bool read_body(Side from, std::string_view &input)
 	{
 		Http1Reader &reader = from == client_side ? requests_ : responses_;
+		const std::size_t before = input.size();
 		const ReadStep step = reader.read_body(input, transport_.output(opposite(from)));
+		exchange_.outcome.bytes_from[from] += before - input.size();
 		if (step == ReadStep::failed)
 			refuse(from == client_side ? Reason::bad_request : Reason::bad_response,
 			       reader.problem());
@@ -287,11 +333,13 @@ private:
 
 	void end_exchange()
 	{
+		policy_.complete(exchange_);
+		exchange_.outcome = {};
 		if (!responses_.keeps_alive())
 			return finish(End::clean);
 		request_ = Stage::head;
 		response_ = Stage::idle;
-		exchange_.has_response = exchange_.needs_response = exchange_.is_audit_reported = false;
+		exchange_.has_response = exchange_.needs_response = false;
 		exchange_.selected.reset();
 		exchange_.request.method.clear();
 		has_partial_head_ = false;
@@ -307,6 +355,10 @@ private:
 		else if (response_ == Stage::head && is_explicit_ && !has_completed_exchange_)
 			refuse(Reason::upstream_failed,
 			       "the server closed the connection without a response");
+		else if (end == End::reset && request_ == Stage::body &&
+			 exchange_.outcome.status >= first_error_status)
+			finish(End::cut); // The unread upload has caused the reset, which would hide the
+					  // response.
 		else if (is_upgraded_ || response_ == Stage::head || response_ == Stage::body)
 			finish(end);
 		else
@@ -324,6 +376,7 @@ private:
 	{
 		if (!policy_.answers_refusals() || response_ == Stage::body || response_ == Stage::done)
 			return reset();
+		exchange_.outcome.status = refusal.status();
 		const std::string body = refusal.body();
 		transport_.output(client_side)
 			.write(text("HTTP/1.1 ", refusal.status(), ' ', phrase_of(refusal.status()),
@@ -354,7 +407,7 @@ private:
 	Stage request_ = Stage::head, response_ = Stage::idle;
 	std::string upgrade_; // what the server was offered, in lower case
 	Instant waits_since_; // for the first byte of a head, or for its end
-	bool has_partial_head_ = false;
+	bool has_partial_head_ = false, has_parent_ = false;
 	bool is_upgraded_ = false, has_completed_exchange_ = false, has_client_ended_ = false,
 	     is_over_ = false;
 };

@@ -4,6 +4,7 @@
 #include "base/http/first_line.h"
 #include "base/text.h"
 #include "proxy/protocols/limits.h"
+#include "proxy/protocols/untidy_response.h"
 
 #include <boost/beast/http/basic_parser.hpp>
 
@@ -23,7 +24,7 @@ public:
 	Head *head = nullptr; // while the head is read
 	Sink *output = nullptr;
 	Fields trailers;
-	bool has_last_chunk = false;
+	bool has_last_chunk = false, awaits_chunk = false;
 };
 
 namespace {
@@ -63,7 +64,10 @@ private:
 		(to_.head ? to_.head->fields : to_.trailers)
 			.add({name.data(), name.size()}, {value.data(), value.size()});
 	}
-	void on_header_impl(error_code &) override {}
+	void on_header_impl(error_code &) override
+	{
+		to_.awaits_chunk = this->chunked();
+	}
 	void on_body_init_impl(const boost::optional<std::uint64_t> &, error_code &) override {}
 	std::size_t on_body_impl(BeastView body, error_code &) override
 	{
@@ -73,6 +77,7 @@ private:
 	void on_chunk_header_impl(std::uint64_t size, BeastView, error_code &) override
 	{
 		to_.has_last_chunk = size == 0;
+		to_.awaits_chunk = false;
 		if (size == 0)
 			return;
 		std::array<char, 16> digits{};
@@ -83,7 +88,8 @@ private:
 	std::size_t on_chunk_body_impl(std::uint64_t remaining, BeastView body, error_code &) override
 	{
 		to_.output->write({body.data(), body.size()});
-		if (remaining == body.size())
+		to_.awaits_chunk = remaining == body.size();
+		if (to_.awaits_chunk)
 			to_.output->write("\r\n");
 		return body.size();
 	}
@@ -208,6 +214,31 @@ Http1Reader::Step Http1Reader::read_head(std::string_view &input, Head &head, bo
 	const std::string copy = std::exchange(is_sloppy_, false) ? repaired(whole, from_) : "";
 	if (!copy.empty())
 		whole = copy;
+	const Step step = parse_head(whole, head, answers_head);
+	return step == Step::failed && from_ == server_side ? parse_untidy_head(whole, head, answers_head)
+							    : step;
+}
+
+// Beast gets only the fields that decide where the response and the connection end.
+Http1Reader::Step Http1Reader::parse_untidy_head(std::string_view whole, Head &head, bool answers_head)
+{
+	std::string framing = text(take_line(whole), "\r\n");
+	Fields fields = read_untidy_fields(whole);
+	if (fields.size_bytes() > head_limit_bytes)
+		return fail_with("the head is too large");
+	for (const std::string_view name : {"content-length", "transfer-encoding"})
+		if (const auto value = fields.find(name))
+			framing += text(name, ": ", *value, "\r\n");
+	for (const std::string_view option : {"close", "keep-alive"})
+		if (fields.lists("connection", option))
+			framing += text("connection: ", option, "\r\n");
+	const Step step = parse_head(framing + "\r\n", head, answers_head);
+	head.fields = std::move(fields);
+	return step;
+}
+
+Http1Reader::Step Http1Reader::parse_head(std::string_view whole, Head &head, bool answers_head)
+{
 	head.fields.clear();
 	parser_->start(answers_head);
 	parser_->head = &head;
@@ -231,7 +262,10 @@ Http1Reader::Step Http1Reader::read_body(std::string_view &input, Sink &output)
 		if (input.empty())
 			return Step::needs_more;
 		error_code error;
-		input.remove_prefix(parser_->put(input.substr(0, head_limit_bytes), error));
+		const std::string_view part = input.substr(0, head_limit_bytes);
+		const std::string header =
+			from_ == server_side && parser_->awaits_chunk ? repaired_chunk_header(part) : "";
+		input.remove_prefix(parser_->put(header.empty() ? part : header, error));
 		if (error == http::error::need_more)
 			return input.size() < head_limit_bytes
 				       ? Step::needs_more

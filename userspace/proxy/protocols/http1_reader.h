@@ -28,6 +28,8 @@ public:
 
 private:
 	[[nodiscard]] Step find_head(std::string_view input);
+	[[nodiscard]] Step parse_head(std::string_view whole, Head &head, bool answers_head);
+	[[nodiscard]] Step parse_untidy_head(std::string_view whole, Head &head, bool answers_head);
 	[[nodiscard]] Step fail_with(std::string problem);
 
 	std::unique_ptr<Parser> parser_;

@@ -89,13 +89,18 @@ struct Http2Bridge::Callbacks {
 	static int on_frame_sent(nghttp2_session *session, const nghttp2_frame *frame, void *user)
 	{
 		const auto [self, side] = Callbacks(session, user);
-		if (frame->hd.type == NGHTTP2_GOAWAY && frame->goaway.error_code != NGHTTP2_NO_ERROR)
+		if (frame->hd.type == NGHTTP2_GOAWAY && frame->goaway.error_code != NGHTTP2_NO_ERROR &&
+		    !self.has_forwarded_goaway_)
 			self.policy_.refuse(
 				malformed_by(side),
 				text("HTTP/2 error ", nghttp2_http2_strerror(frame->goaway.error_code)),
 				nullptr);
 		if (Stream *stream = ends_stream(*frame) ? self.find(side, frame->hd.stream_id) : nullptr)
-			self.on_end_sent(side, *stream);
+			stream->halves[opposite(side)].is_forwarded = true;
+		// A download then starts at full speed. Many parallel requests are spared this frame.
+		if (side == server_side && frame->hd.type == NGHTTP2_HEADERS &&
+		    self.streams_[side].size() == 1)
+			self.open_window(side, *self.streams_[side].begin()->second);
 		return 0;
 	}
 
@@ -155,6 +160,7 @@ Http2Bridge::Http2Bridge(Transport &transport, RequestPolicy &policy)
 	nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, Callbacks::on_close);
 	nghttp2_session_callbacks_set_send_data_callback(callbacks, Callbacks::write_data);
 	nghttp2_option_set_no_auto_window_update(option, 1);
+	nghttp2_option_set_no_auto_ping_ack(option, 1);
 	nghttp2_option_set_no_rfc9113_leading_and_trailing_ws_validation(option, 1); // Real servers send it.
 	nghttp2_option_set_peer_max_concurrent_streams(option, first_stream_limit_count);
 	nghttp2_option_set_max_continuations(option, continuation_limit_count);
@@ -222,10 +228,15 @@ void Http2Bridge::receive_end(Side from, End)
 void Http2Bridge::on_connection_frame(Side from, const nghttp2_frame &frame)
 {
 	nghttp2_session *client = sessions_[client_side];
-	if (from == server_side && frame.hd.type == NGHTTP2_GOAWAY)
-		nghttp2_submit_goaway(client, NGHTTP2_FLAG_NONE,
-				      nghttp2_session_get_last_proc_stream_id(client), NGHTTP2_NO_ERROR,
-				      nullptr, 0);
+	has_spoken_[from] = true;
+	if (frame.hd.type == NGHTTP2_PING)
+		forward_ping(from, frame.ping);
+	// A gRPC client pings less often after it has read the server's "too_many_pings".
+	if (from == server_side && frame.hd.type == NGHTTP2_GOAWAY &&
+	    !std::exchange(has_forwarded_goaway_, true))
+		nghttp2_submit_goaway(
+			client, NGHTTP2_FLAG_NONE, nghttp2_session_get_last_proc_stream_id(client),
+			frame.goaway.error_code, frame.goaway.opaque_data, frame.goaway.opaque_data_len);
 	if (from != server_side || frame.hd.type != NGHTTP2_SETTINGS)
 		return;
 	// A client that knows the server's limit opens another connection instead of waiting here.
@@ -238,13 +249,57 @@ void Http2Bridge::on_connection_frame(Side from, const nghttp2_frame &frame)
 		nghttp2_submit_settings(client, NGHTTP2_FLAG_NONE, &entry, 1);
 }
 
-// Complete responses are still delivered.
+// Pings keep a load balancer from closing the connection, reveal a dead peer, and measure the whole path.
+void Http2Bridge::forward_ping(Side from, const nghttp2_ping &ping)
+{
+	const Side to = opposite(from);
+	if ((ping.hd.flags & NGHTTP2_FLAG_ACK) != 0) {
+		if (forwarded_ping_counts_[to] == 0)
+			return;
+		forwarded_ping_counts_[to]--;
+		nghttp2_submit_ping(sessions_[to], NGHTTP2_FLAG_ACK, ping.opaque_data);
+	} else if (has_server_ && has_spoken_[to] &&
+		   forwarded_ping_counts_[from] < forwarded_ping_limit_count) {
+		forwarded_ping_counts_[from]++;
+		nghttp2_submit_ping(sessions_[to], NGHTTP2_FLAG_NONE, ping.opaque_data);
+	} else if (const int error =
+			   nghttp2_submit_ping(sessions_[from], NGHTTP2_FLAG_ACK, ping.opaque_data)) {
+		fail(inspection::Reason::overload, nghttp2_strerror(error));
+	}
+}
+
+void Http2Bridge::abort(const Refusal &refusal)
+{
+	for (const auto &[id, stream] : streams_[client_side])
+		if (stream->is_admitted && !stream->halves[server_side].has_ended) {
+			stream->exchange.outcome.reason = refusal.reason;
+			stream->exchange.outcome.is_refused = true;
+			refuse(*stream, refusal);
+		}
+	lose_server();
+}
+
+bool Http2Bridge::has_only_lost_streams() const
+{
+	return has_lost_streams_ && std::ranges::none_of(streams_[client_side], [](const auto &each) {
+		       const auto &[client, server] = each.second->halves;
+		       return server.has_ended && !server.is_forwarded && !client.is_gone;
+	       });
+}
+
+// Complete responses are still delivered. The other streams end with the connection, as they would without
+// the proxy. gRPC reports that as UNAVAILABLE, and a reset stream as INTERNAL.
 void Http2Bridge::lose_server()
 {
 	if (!std::exchange(has_server_, false))
 		return;
-	for (const auto &[id, stream] : std::exchange(streams_[server_side], {}))
-		on_closed(server_side, *stream, NGHTTP2_INTERNAL_ERROR);
+	for (const auto &[id, stream] : std::exchange(streams_[server_side], {})) {
+		Half &server = stream->halves[server_side];
+		if (server.has_ended)
+			on_closed(server_side, *stream, NGHTTP2_NO_ERROR);
+		else
+			has_lost_streams_ |= !std::exchange(server.is_gone, true);
+	}
 	nghttp2_session *client = sessions_[client_side];
 	nghttp2_submit_goaway(client, NGHTTP2_FLAG_NONE, nghttp2_session_get_last_proc_stream_id(client),
 			      NGHTTP2_NO_ERROR, nullptr, 0);
@@ -281,8 +336,8 @@ void Http2Bridge::advance()
 			lose_server();
 		has_sent |= send_frames(client_side);
 	}
-	if (!is_over_ && !nghttp2_session_want_read(sessions_[client_side]) &&
-	    !nghttp2_session_want_write(sessions_[client_side])) {
+	if (!is_over_ && !nghttp2_session_want_write(sessions_[client_side]) &&
+	    (!nghttp2_session_want_read(sessions_[client_side]) || has_only_lost_streams())) {
 		is_over_ = true;
 		transport_.finish(End::clean);
 	}
@@ -328,9 +383,11 @@ void Http2Bridge::sweep()
 	resets_forgiven_at_ += seconds;
 	recent_reset_count_ -= static_cast<unsigned>(
 		std::min<std::int64_t>(recent_reset_count_, seconds.count() * resets_per_second));
-	for (const auto &[id, stream] : streams_[client_side])
+	for (const auto &[id, stream] : streams_[client_side]) {
+		stop_unwanted_upload(*stream);
 		for (Half &half : stream->halves)
 			half.data.trim();
+	}
 	for (const Side side : both_sides)
 		widen_window(side);
 	pairs_ = std::vector<nghttp2_nv>();

@@ -1,6 +1,6 @@
 // Pairs each HTTP/2 stream of the client with one stream to the server.
 //
-// A receive window opens only for bytes that have left on the other side, so the windows bound the memory.
+// A sender's window follows that of the reader on the other side, so the windows bound the memory.
 // http2_bridge.cpp has the connection and nghttp2's callbacks, and http2_streams.cpp the lifecycle of a
 // stream.
 #pragma once
@@ -25,6 +25,7 @@ public:
 	void advance() override;
 	[[nodiscard]] bool wants_bytes(Side from) const override;
 	void recheck() override;
+	void abort(const Refusal &refusal) override;
 	void sweep() override;
 	[[nodiscard]] std::size_t held_bytes() const override;
 
@@ -43,24 +44,28 @@ private:
 		bool is_gone = false;      // closed, or being reset
 	};
 	struct Stream {
-		explicit Stream(std::size_t &total) : all_heads_bytes(total) {}
+		explicit Stream(Http2Bridge &owner) : bridge(owner) {}
 		Stream(const Stream &) = delete;
 		~Stream()
 		{
-			all_heads_bytes -= heads_bytes;
+			bridge.all_heads_bytes_ -= heads_bytes;
+			bridge.policy_.complete(exchange);
 		}
 
 		Exchange exchange;
 		Half halves[2];
 		bool is_admitted = false, is_answered = false; // The second: by the proxy itself.
+		bool is_upload_unwanted = false;
 		std::size_t heads_bytes = 0;
-		std::size_t &all_heads_bytes;
+		Http2Bridge &bridge;
 	};
 
 	[[nodiscard]] Stream *find(Side side, std::int32_t id) const;
 	[[nodiscard]] bool send_frames(Side to);
 	void on_connection_frame(Side from, const nghttp2_frame &frame);
+	void forward_ping(Side from, const nghttp2_ping &ping);
 	void lose_server();
+	[[nodiscard]] bool has_only_lost_streams() const;
 	void widen_window(Side from);
 	void fail(inspection::Reason reason, std::string detail);
 
@@ -72,7 +77,8 @@ private:
 	void forward_response(Stream &stream);
 	[[nodiscard]] ssize_t offer_data(Side to, Stream &stream, std::size_t limit, std::uint32_t &flags);
 	void write_data(Side to, Stream &stream, std::size_t count);
-	void on_end_sent(Side to, Stream &stream);
+	void open_window(Side from, Stream &stream);
+	void stop_unwanted_upload(Stream &stream);
 	void on_closed(Side side, Stream &stream, std::uint32_t error);
 	void refuse(Stream &stream, const Refusal &refusal);
 	void cancel(Side side, Stream &stream, std::uint32_t error);
@@ -89,7 +95,10 @@ private:
 	std::uint32_t stream_limit_ = first_stream_limit_count;
 	unsigned recent_reset_count_ = 0;
 	Instant resets_forgiven_at_, active_at_;
-	std::optional<Instant> head_since_; // while the client's header block is incomplete
+	std::optional<Instant> head_since_;      // while the client's header block is incomplete
+	unsigned forwarded_ping_counts_[2] = {}; // by the Side that awaits the answers
+	bool has_spoken_[2] = {};
+	bool has_forwarded_goaway_ = false, has_lost_streams_ = false;
 	bool has_server_ = true, is_over_ = false;
 };
 

@@ -34,7 +34,7 @@ void Http2Bridge::begin_headers(Side from, std::int32_t id)
 	if (from == client_side)
 		head_since_ = active_at_ = transport_.now();
 	if (from == client_side && !stream) {
-		stream = (streams_[from][id] = std::make_shared<Stream>(all_heads_bytes_)).get();
+		stream = (streams_[from][id] = std::make_shared<Stream>(*this)).get();
 		stream->halves[from].id = id;
 	}
 	if (stream)
@@ -69,14 +69,17 @@ void Http2Bridge::add_data(Side from, std::int32_t id, std::string_view bytes)
 	Stream *stream = find(from, id);
 	if (stream && stream->is_admitted && stream->halves[from].has_head && !stream->halves[from].is_gone &&
 	    !stream->halves[opposite(from)].is_gone)
-		stream->halves[from].data.append(bytes);
-	else
-		nghttp2_session_consume(sessions_[from], id, bytes.size());
+		return stream->halves[from].data.append(bytes);
+	nghttp2_session_consume_connection(sessions_[from], bytes.size());
+	if (stream)
+		open_window(from, *stream);
 }
 
 void Http2Bridge::on_stream_frame(Side from, Stream &stream, const nghttp2_frame &frame)
 {
 	Half &half = stream.halves[from];
+	if (frame.hd.type == NGHTTP2_WINDOW_UPDATE && stream.is_admitted)
+		return open_window(opposite(from), stream);
 	if (half.is_gone || (frame.hd.type != NGHTTP2_DATA && frame.hd.type != NGHTTP2_HEADERS))
 		return;
 	half.has_ended = (frame.hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
@@ -142,6 +145,7 @@ void Http2Bridge::forward_response(Stream &stream)
 	if (const auto refusal = policy_.check_response(exchange))
 		return refuse(stream, *refusal);
 	server.has_head = true;
+	exchange.outcome.status = response.status;
 	const auto pairs = pairs_of(response.fields, server);
 	nghttp2_submit_response(sessions_[client_side], client.id, pairs.data(), pairs.size(),
 				body_provider(!server.has_ended));
@@ -172,19 +176,50 @@ void Http2Bridge::write_data(Side to, Stream &stream, std::size_t count)
 	transport_.output(to).write(source.data.view().substr(0, count));
 	source.data.consume(count);
 	source.has_drained = true;
-	if (!stream.is_answered)
-		nghttp2_session_consume(sessions_[from], source.id, count);
+	if (stream.is_answered)
+		return;
+	stream.exchange.outcome.bytes_from[from] += count;
+	nghttp2_session_consume_connection(sessions_[from], count);
+	open_window(from, stream);
 }
 
-// A server may stop an upload after its complete response (RFC 9113 §8.1). The reset must follow the
-// response.
-void Http2Bridge::on_end_sent(Side to, Stream &stream)
+// Lets the sender send what the reader accepts, and one stream window more. A long path then carries as much
+// as it does without the proxy, and a reader that pauses leaves only that one window here.
+void Http2Bridge::open_window(Side from, Stream &stream)
 {
-	auto &[client, server] = stream.halves;
-	stream.halves[opposite(to)].is_forwarded = true;
-	// After the proxy's own answer the upload is discarded instead, because curl 7.88 would hide that
-	// answer.
-	if (to == client_side && server.is_gone && !client.has_ended && !stream.is_answered)
+	const Half &source = stream.halves[from], &target = stream.halves[opposite(from)];
+	if (source.has_ended || source.is_gone)
+		return;
+	const std::int32_t window = nghttp2_session_get_stream_local_window_size(sessions_[from], source.id);
+	if (window < 0) // The request has not been sent yet.
+		return;
+	// nghttp2 counts the initial window only once the sender has acknowledged it.
+	const std::int32_t unacknowledged =
+		stream_window_bytes - static_cast<std::int32_t>(nghttp2_session_get_local_settings(
+					      sessions_[from], NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE));
+	nghttp2_session *sender = sessions_[from], *reader = sessions_[opposite(from)];
+	const std::int32_t accepted =
+		std::clamp(std::min(nghttp2_session_get_stream_remote_window_size(reader, target.id),
+				    nghttp2_session_get_remote_window_size(reader)),
+			   0, reader_window_limit_bytes);
+	const std::int32_t lacking = accepted + stream_window_bytes -
+				     static_cast<std::int32_t>(source.data.size()) - window - unacknowledged;
+	if (lacking < stream_window_bytes / 2)
+		return;
+	nghttp2_submit_window_update(sender, NGHTTP2_FLAG_NONE, source.id, lacking);
+	if (accepted > connection_window_bytes / 2 &&
+	    nghttp2_session_get_effective_local_window_size(sender) < wide_connection_window_bytes)
+		nghttp2_session_set_local_window_size(sender, NGHTTP2_FLAG_NONE, 0,
+						      wide_connection_window_bytes);
+}
+
+// A server may stop an upload after its complete response (RFC 9113 §8.1). curl 7.88 hides a response that
+// the reset follows at once, so the upload is discarded until the second sweep.
+void Http2Bridge::stop_unwanted_upload(Stream &stream)
+{
+	const auto &[client, server] = stream.halves;
+	if (server.is_gone && server.is_forwarded && !client.has_ended && !stream.is_answered &&
+	    std::exchange(stream.is_upload_unwanted, true))
 		cancel(client_side, stream, NGHTTP2_NO_ERROR);
 }
 
@@ -198,8 +233,6 @@ void Http2Bridge::on_closed(Side side, Stream &stream, std::uint32_t error)
 		if (!server.has_ended)
 			cancel(client_side, stream,
 			       error == NGHTTP2_NO_ERROR ? std::uint32_t{NGHTTP2_INTERNAL_ERROR} : error);
-		else if (server.is_forwarded && !client.has_ended)
-			cancel(client_side, stream, NGHTTP2_NO_ERROR);
 	} else if (server.id != 0 && !server.is_gone && !(client.has_ended && server.is_forwarded)) {
 		cancel(server_side, stream,
 		       error == NGHTTP2_NO_ERROR ? std::uint32_t{NGHTTP2_CANCEL} : error);
@@ -219,6 +252,7 @@ void Http2Bridge::refuse(Stream &stream, const Refusal &refusal)
 		policy_.answers_refusals() || refusal.reason == inspection::Reason::host_mismatch;
 	if (!answers || server.has_head || client.is_gone)
 		return cancel(client_side, stream, NGHTTP2_CANCEL);
+	stream.exchange.outcome.status = refusal.status();
 	const std::string body = refusal.body();
 	Fields fields;
 	fields.add(":status", std::to_string(refusal.status()));
@@ -245,9 +279,11 @@ void Http2Bridge::cancel(Side side, Stream &stream, std::uint32_t error)
 void Http2Bridge::discard_data(Side from, Stream &stream)
 {
 	Half &half = stream.halves[from];
-	if (!half.data.empty() && !stream.is_answered)
-		nghttp2_session_consume(sessions_[from], half.id, half.data.size());
-	half.data = {};
+	const std::size_t count = std::exchange(half.data, {}).size();
+	if (count == 0 || stream.is_answered)
+		return;
+	nghttp2_session_consume_connection(sessions_[from], count);
+	open_window(from, stream);
 }
 
 } // namespace neuwerk::proxy

@@ -118,9 +118,33 @@ TEST_CASE("a response with a doubtful length does not reach the client")
 	const auto bridge = make_http1_bridge(world, world, false);
 	world.feed(*bridge, client_side, post + "\r\n");
 	world.feed(*bridge, server_side,
-		   "HTTP/1.1 200 OK\r\nContent-Length: 1\r\nContent-Length: 1\r\n\r\na");
+		   "HTTP/1.1 200 OK\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\na");
 	CHECK(world.reason == Reason::bad_response);
 	CHECK(world.to[client_side].bytes == "");
+}
+
+TEST_CASE("an untidy response with one framing is repaired, and the next response follows it")
+{
+	const std::string status = "HTTP/1.1 200 OK\r\n", coding = "Transfer-Encoding: chunked\r\n",
+			  length = "Content-Length: 1\r\n";
+	const std::string sized = length + "\r\na", chunks = coding + "\r\n1\r\na\r\n1\r\nb\r\n0\r\n\r\n";
+	for (const auto &[sent, wanted] : {std::pair(length + sized, sized),
+					   {coding + chunks, chunks},
+					   {length + chunks, chunks},
+					   {"Transfer-Encoding: identity\r\n" + sized, sized},
+					   {"A : b\r\n" + sized, "A: b\r\n" + sized},
+					   {"Made By: us\r\nno colon\r\n" + sized, sized},
+					   {"A: \x01\rB: c\r\n" + sized, "A: \x01 B: c\r\n" + sized},
+					   {coding + "\r\n1  \r\na\r\n1\t\r\nb\r\n0 \r\n\r\n", chunks}})
+		for (const std::size_t piece_bytes : {1, 1000}) {
+			World world;
+			const auto bridge = make_http1_bridge(world, world, false);
+			for (int i = 0; i < 2; i++) {
+				world.feed(*bridge, client_side, post + "\r\n");
+				world.feed(*bridge, server_side, status + sent, piece_bytes);
+				CHECK(std::exchange(world.to[client_side].bytes, "") == status + wanted);
+			}
+		}
 }
 
 TEST_CASE("an HTTP/2 request that arrives together with the client's close reaches the server")

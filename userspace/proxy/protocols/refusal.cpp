@@ -16,6 +16,9 @@ unsigned Refusal::status() const
 	case host_mismatch:
 		return 421;
 	case no_ca:
+	case bad_certificate:
+	case client_certificate:
+	case renegotiation:
 	case bad_response:
 	case upstream_failed:
 	case overload:

@@ -53,6 +53,11 @@ public:
 			transport_.shut(opposite(from));
 	}
 
+	void abort(const Refusal &) override
+	{
+		transport_.reset();
+	}
+
 	[[nodiscard]] bool wants_bytes(Side from) const override
 	{
 		return from == server_side || held_.size() < queue_limit_bytes;

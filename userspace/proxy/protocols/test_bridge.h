@@ -70,12 +70,13 @@ struct World final : Transport, RequestPolicy {
 	{
 		return std::nullopt;
 	}
-	Refusal refuse(inspection::Reason why, std::string, const Exchange *) override
+	Refusal refuse(inspection::Reason why, std::string, Exchange *) override
 	{
 		reason = why;
 		return {why};
 	}
-	bool allows_any_upgrade(Exchange &) override
+	void complete(Exchange &) override {}
+	bool allows_upgrade(Exchange &) override
 	{
 		return false;
 	}

@@ -6,7 +6,8 @@
 
 namespace neuwerk::v1 {
 class EventBatch;
-}
+class ProxyRequest;
+} // namespace neuwerk::v1
 
 namespace neuwerk::telemetry {
 
@@ -30,10 +31,16 @@ struct DenialRoundEnded {
 	std::uint64_t overflow_packets; // These did not fit in the map.
 };
 
-// The proxy allowed this many connections by one rule.
+// The proxy allowed this many requests and relayed connections by one rule.
 struct ProxiedConnections {
 	std::string_view group, rule;
 	std::uint64_t count;
+};
+
+// A request or tunnel through the proxy has ended. The proxy reports these only if there is a subscriber.
+struct ProxiedRequest {
+	const v1::ProxyRequest &request;
+	std::string_view group, rule;
 };
 
 // The proxy allowed a connection to an entry of a threat feed. The kind and the verdict have no meaning.

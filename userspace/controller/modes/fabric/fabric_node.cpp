@@ -80,6 +80,19 @@ void FabricNode::correct_token_clock()
 	context_.clock_correction_ms = time.has_majority ? time.correction_ms : 0;
 }
 
+SecretSources FabricNode::secret_sources() const
+{
+	std::vector<std::string> directories{context_.config.gossip.secrets_directory};
+	if (const char *credentials = secure_getenv("CREDENTIALS_DIRECTORY")) // systemd's LoadCredential=
+		directories.insert(directories.begin(), credentials);
+	return {context_.files, std::move(directories), secure_getenv, cluster_.store(), cluster_.sealing()};
+}
+
+Result<std::string> FabricNode::secret(const std::string &name) const
+{
+	return find_secret(secret_sources(), name);
+}
+
 void FabricNode::connect()
 {
 	if (const auto saved = has_any() ? set_separate(is_separate_) : Result<>(); !saved)
@@ -89,16 +102,12 @@ void FabricNode::connect()
 	const fabric::Settings settings{.name = name.substr(0, fabric::label_limit_bytes),
 					.zone = config.zone,
 					.release = context_.version};
-	std::vector<std::string> directories{config.secrets_directory};
-	if (const char *credentials = secure_getenv("CREDENTIALS_DIRECTORY")) // systemd's LoadCredential=
-		directories.insert(directories.begin(), credentials);
 	caches_.start(settings);
 	if (has_any())
 		messages_.start();
 	links_.start(config.fabrics,
 		     {.settings = settings,
-		      .secrets = {context_.files, std::move(directories), secure_getenv, cluster_.store(),
-				  cluster_.sealing()},
+		      .secrets = secret_sources(),
 		      .directory = directory_,
 		      .node_id = cluster_.node_id(),
 		      .saved_events = std::bind_front(&EventLog::records, &event_log_),

@@ -36,6 +36,8 @@ public:
 	// Fails with unavailable before the phase `connect`.
 	[[nodiscard]] Result<> check_connected() const;
 	[[nodiscard]] FabricStatus status() const;
+	[[nodiscard]] Result<std::string>
+	secret(const std::string &name) const; // from the phase `connect` on
 
 	// A node whose fabric state comes from an older release is separate: it does not trust the shared
 	// key.
@@ -75,6 +77,7 @@ public:
 	}
 
 private:
+	[[nodiscard]] SecretSources secret_sources() const;
 	void connect();
 	void read_separation();
 	void correct_token_clock();

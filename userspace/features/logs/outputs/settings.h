@@ -13,12 +13,13 @@ inline constexpr std::array<std::string_view, 4> type_names{"journal", "file", "
 enum class Transport { udp, tcp, tls };
 inline constexpr std::array<std::string_view, 3> transport_names{"udp", "tcp", "tls"};
 
-// A set of the bits below. The first five are in the order of topic_names.
+// A set of the bits below. The first six are in the order of topic_names.
 using Topics = unsigned;
 namespace topic {
-inline constexpr Topics denials = 1, dns = 2, flows = 4, admin = 8, nat = 16, ipfix_flows = 32;
+inline constexpr Topics denials = 1, dns = 2, flows = 4, admin = 8, nat = 16, requests = 32, ipfix_flows = 64;
 }
-inline constexpr std::array<std::string_view, 5> topic_names{"denials", "dns", "flows", "admin", "nat"};
+inline constexpr std::array<std::string_view, 6> topic_names{"denials", "dns", "flows",
+							     "admin",   "nat", "requests"};
 
 struct TlsSettings {
 	std::string ca_path; // empty: the system's CAs

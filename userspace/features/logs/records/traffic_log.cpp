@@ -88,12 +88,15 @@ v1::Event TrafficLog::named_message(dataplane::TrafficEvent event) const
 void TrafficLog::on_batch(const v1::EventBatch &batch)
 {
 	const dataplane::EventClock clock;
+	int index = -1;
 	dataplane::for_each_record(batch, [&](const dataplane::EventRecord &record,
 					      const model::FlowDetails &details) {
+		index++;
 		switch (record.event.kind) {
 		case NW_EVENT_flow_ended:
 			if (router_.wants(topic::flows))
 				log_flow_end(dataplane::event_of(record, details),
+					     index < batch.flow_names_size() ? batch.flow_names(index) : "",
 					     clock.unix_ms_of(record.event));
 			[[fallthrough]];
 		case NW_EVENT_flow_started:
@@ -151,8 +154,9 @@ void TrafficLog::log_throttled(const dataplane::TrafficEvent &throttled, std::in
 	router_.publish(topic::denials, line.finish());
 }
 
-void TrafficLog::log_flow_end(dataplane::TrafficEvent ended, std::int64_t time_ms)
+void TrafficLog::log_flow_end(dataplane::TrafficEvent ended, std::string server_name, std::int64_t time_ms)
 {
+	ended.server_name = std::move(server_name);
 	const v1::Event event = named_message(std::move(ended));
 	JsonLine line(event.kind(), Severity::info, time_ms, router_.node);
 	line.add("direction", event.direction());

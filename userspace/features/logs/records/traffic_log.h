@@ -31,7 +31,7 @@ private:
 	void export_flow(const dataplane::EventRecord &record, const model::FlowDetails &details,
 			 std::int64_t time_ms);
 	void log_throttled(const dataplane::TrafficEvent &throttled, std::int64_t time_ms);
-	void log_flow_end(dataplane::TrafficEvent ended, std::int64_t time_ms);
+	void log_flow_end(dataplane::TrafficEvent ended, std::string server_name, std::int64_t time_ms);
 
 	Router &router_;
 	const std::function<void(dataplane::TrafficEvent &)> add_names_;

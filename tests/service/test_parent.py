@@ -1,0 +1,83 @@
+"""Sends the proxy's connections through real Squid, which asks for a password."""
+from lab.appliance import eventually, main, rule
+from lab.certificates import openssl
+from lab.hosts import APPLIANCE, FAR, TcpServer
+from lab.service import FAR6, HTTP, HTTPS, NAME, OTHER_NAME, ServiceTest, document, intercept, request, tls_rule
+from lab.squid import PASSWORD_SETTINGS, PORT, squid
+
+PASSWORD = "p@ss:w+rd %41ü"  # tinyproxy/tinyproxy#376, 3proxy/3proxy#305
+HIDDEN_NAME = "hidden.origin.test"  # Only the parent resolves it.
+EXPLICIT = ("-x", "http://10.0.0.1:3128")
+MIRROR = 8000
+
+
+class Parent(ServiceTest):
+    name = "parent"
+    proxy = {"port": 3128, "deny_response": "forbidden",
+             "parent": {"address": f"{FAR}:{PORT}", "username": "site", "password": "<secrets.parent>", "except": [OTHER_NAME]}}
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.log = cls.enterClassContext(squid(cls.appliance.internet, PASSWORD_SETTINGS, {
+            "hosts": f"{FAR} {NAME} {HIDDEN_NAME}\n", "users": "site:" + openssl("passwd", "-6", PASSWORD)}))
+
+    def setUp(self):
+        self.enforce(rule("all", "allow"))
+        self.set_password(PASSWORD, f"hello {FAR}")
+        super().setUp()
+
+    def enforce(self, *rules):
+        self.appliance.apply(document(*rules) | {"dns_order": "packet"})
+
+    def set_password(self, password, page):
+        (self.folder / "password").write_text(password + "\n")
+        self.appliance.ctl_run("secret", "set", "parent", self.folder / "password", check=True)
+        eventually(lambda: page in self.fetch(f"http://{NAME}/"), "the proxy has the password", self.patience_s)
+
+    def fetch(self, url, *options, trust=None):
+        return self.curl(url, *EXPLICIT, *options, address=None, trust=trust).stdout
+
+    def test_the_explicit_port_uses_the_parent_except_for_the_listed_host(self):
+        for scheme in ("http", "https"):
+            for name, source in ((NAME, FAR), (HIDDEN_NAME, FAR), (OTHER_NAME, APPLIANCE)):
+                self.assertEqual(self.fetch(f"{scheme}://{name}/", trust=self.root), f"hello {source}", (scheme, name))
+        self.assertEqual(request(self.dial(3128, "10.0.0.1"), f"https://{NAME}/"), (200, f"hello {FAR}".encode()))
+        eventually(lambda: f"CONNECT {HIDDEN_NAME}:443 site" in self.log.read_text(), "the parent gets the name")
+
+    def test_intercepted_connections_use_it_and_keep_their_rules(self):
+        self.enforce(intercept("read", ports=(HTTP, HTTPS), request={"methods": ["GET"]}))
+        for url in (f"http://{NAME}/", f"https://{NAME}/"):
+            self.assertEqual(self.curl(url).stdout, f"hello {FAR}", url)
+            self.assertIn("reason: policy", self.curl(url, "-d", "a").stdout)
+        self.assertEqual(self.curl(f"https://{NAME}/", address=FAR6).stdout, f"hello {FAR6}")
+        self.assertEqual(self.curl(f"https://{OTHER_NAME}/").stdout, f"hello {APPLIANCE}")
+
+    def test_a_name_does_not_lead_the_parent_to_a_denied_address(self):
+        self.enforce(rule("far", "deny", dst_ips=[FAR]), intercept("web", ports=(HTTP, HTTPS)))
+        for url in (f"http://{NAME}/", f"https://{NAME}/"):
+            self.assertNotIn("hello", self.curl(url, address="100.64.0.5").stdout + self.fetch(url))
+        self.assertEqual(self.plain.peers + self.origin.peers, [])
+
+    def test_a_probe_uses_it(self):
+        self.enforce(tls_rule("signed", server_san=[NAME], tls13_uninspectable="probe"))
+        self.assertEqual(self.fetch(f"https://{NAME}/", trust=self.root), f"hello {FAR}")
+        self.assertEqual(self.origin.peers, [FAR, FAR])
+
+    def test_no_server_or_client_sees_the_password(self):
+        """lightbody/browsermob-proxy#756"""
+        self.addCleanup(TcpServer(self.appliance.internet, MIRROR, lambda peer, _: peer.sendall(b"HTTP/1.0 200 OK\r\n\r\n" + peer.recv(9999))).close)
+        for name, *options in ((NAME,), (NAME, "--proxytunnel"), (OTHER_NAME,)):
+            seen = self.fetch(f"http://{name}:{MIRROR}/", *options)
+            self.assertIn("GET / ", seen)
+            self.assertNotIn("Basic", seen)
+        self.assertIn("bad_request", self.fetch(f"http://{NAME}/", "-X", "TRACE", "-H", "Max-Forwards: 0"))
+
+    def test_a_wrong_password_is_named_and_nothing_goes_directly(self):
+        self.set_password("wrong", "answered 407")
+        self.assertIn(b"proxy.parent.password", request(self.dial(3128, "10.0.0.1"), f"{NAME}:443", method="CONNECT")[1])
+        self.assertNotIn(APPLIANCE, self.plain.peers + self.origin.peers)
+
+
+if __name__ == "__main__":
+    main()
