@@ -11,6 +11,10 @@ EXPLICIT = ("-x", "http://10.0.0.1:3128")
 MIRROR = 8000
 
 
+def mirror(peer, _):
+    peer.sendall(b"HTTP/1.0 200 OK\r\n\r\n" + peer.recv(9999))
+
+
 class Parent(ServiceTest):
     name = "parent"
     proxy = {"port": 3128, "deny_response": "forbidden",
@@ -66,7 +70,7 @@ class Parent(ServiceTest):
 
     def test_no_server_or_client_sees_the_password(self):
         """lightbody/browsermob-proxy#756"""
-        self.addCleanup(TcpServer(self.appliance.internet, MIRROR, lambda peer, _: peer.sendall(b"HTTP/1.0 200 OK\r\n\r\n" + peer.recv(9999))).close)
+        self.addCleanup(TcpServer(self.appliance.internet, MIRROR, mirror).close)
         for name, *options in ((NAME,), (NAME, "--proxytunnel"), (OTHER_NAME,)):
             seen = self.fetch(f"http://{name}:{MIRROR}/", *options)
             self.assertIn("GET / ", seen)
@@ -77,6 +81,16 @@ class Parent(ServiceTest):
         self.set_password("wrong", "answered 407")
         self.assertIn(b"proxy.parent.password", request(self.dial(3128, "10.0.0.1"), f"{NAME}:443", method="CONNECT")[1])
         self.assertNotIn(APPLIANCE, self.plain.peers + self.origin.peers)
+
+
+class ParentOnTheNode(ServiceTest):
+    name = "parent"
+    proxy = {"port": 3129, "parent": {"address": f"127.0.0.1:{MIRROR}"}}
+
+    def test_it_is_not_sought_behind_the_outside_port(self):
+        self.addCleanup(TcpServer(self.appliance.gate, MIRROR, mirror).close)
+        self.appliance.apply(document(rule("all", "allow")) | {"dns_order": "packet"})
+        eventually(lambda: f"GET http://{NAME}" in self.curl(f"http://{NAME}/", "-x", "10.0.0.1:3129", address=None).stdout, "the parent answers")
 
 
 if __name__ == "__main__":

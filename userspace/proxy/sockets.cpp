@@ -113,12 +113,16 @@ const std::string &inside_device_for(const Address &server, const std::vector<st
 {
 	std::array<char, IF_NAMESIZE> routed{};
 	if (devices.size() > 1)
-		(void)netlink::ask(netlink::route_lookup(server), [&](const netlink::Message &route) {
-			if (const auto hop = netlink::next_hop_of(route))
-				if_indextoname(hop->ifindex, routed.data());
-		});
+		if_indextoname(netlink::routed_ifindex(server), routed.data());
 	const auto found = std::ranges::find(devices, routed.data());
 	return found == devices.end() ? devices.front() : *found;
+}
+
+// The operator has chosen the parent, so it may be on this host or behind any interface.
+bool is_parent_elsewhere(const Endpoint &server, const Settings &settings)
+{
+	return settings.parent && std::ranges::count(settings.parent->endpoints, server) != 0 &&
+	       netlink::routed_ifindex(server.address) != if_nametoindex(settings.egress_device.c_str());
 }
 
 bool is_port_conflict(const Result<Fd> &fd)
@@ -153,6 +157,8 @@ Source source_for(const Address &client, const Address &server, const Dependenci
 Result<Fd> start_connect(const Endpoint &server, const Source &wanted, const Settings &settings,
 			 const std::function<bool(std::uint16_t)> &is_in_use)
 {
+	if (is_parent_elsewhere(server, settings))
+		return connect_from(std::nullopt, 0, server, "");
 	if (!settings.inside_devices.empty() && settings.is_internal(server.address)) {
 		Result<Fd> fd = connect_from(std::nullopt, 0, server,
 					     inside_device_for(server.address, settings.inside_devices));

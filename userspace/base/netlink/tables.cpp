@@ -84,6 +84,14 @@ Request route_lookup(const Address &destination)
 	return Request(RTM_GETROUTE, 0, body).put(RTA_DST, destination);
 }
 
+std::uint32_t routed_ifindex(const Address &destination)
+{
+	std::uint32_t ifindex = 0;
+	(void)ask(route_lookup(destination),
+		  [&](const Message &route) { ifindex = next_hop_of(route).value_or(NextHop()).ifindex; });
+	return ifindex;
+}
+
 Request route_dump(std::uint32_t ifindex, std::uint8_t family)
 {
 	const rtmsg body{.rtm_family = family, .rtm_table = RT_TABLE_MAIN};

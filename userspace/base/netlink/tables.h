@@ -30,6 +30,8 @@ struct NextHop {
 	Address gateway;           // unspecified: the destination is on the link
 };
 [[nodiscard]] Request route_lookup(const Address &destination);
+// Returns the interface that the kernel would send to, or 0 without a unicast route.
+[[nodiscard]] std::uint32_t routed_ifindex(const Address &destination);
 // Lists the routes of the main table through one interface. Use it with dump_matching().
 [[nodiscard]] Request route_dump(std::uint32_t ifindex, std::uint8_t family);
 // Returns nothing unless the route is unicast. An IPv4 route may have an IPv6 gateway (RFC 8950).
