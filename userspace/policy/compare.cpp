@@ -145,6 +145,11 @@ Difference compare(const model::Policy &from, const model::Policy &to)
 						 from.default_mode != to.default_mode};
 	if (default_of(from) != default_of(to))
 		difference.fields.push_back({"", "default_policy", default_of(from), default_of(to)});
+	const auto order_of = [](const model::Policy &policy) {
+		return policy.asks_packet_order ? R"("packet")" : "";
+	};
+	if (from.asks_packet_order != to.asks_packet_order)
+		difference.fields.push_back({"", "dns_order", order_of(from), order_of(to)});
 	if (from.sets != to.sets)
 		add_changed_sets(from.sets, to.sets, difference.fields);
 	const auto note = [&](const auto *then, const auto &now, const std::string &path) {

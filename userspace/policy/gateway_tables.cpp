@@ -58,8 +58,10 @@ Result<std::shared_ptr<const Gateway>> gateway_of(const model::Policy &policy,
 				 " internal networks, and the limit is ", int{NW_INTERNAL_NETWORK_LIMIT},
 				 ": list fewer and wider ones in its configuration"));
 	for (const model::InboundRule &rule : policy.inbound)
-		std::ranges::copy(rule.destinations,
-				  std::back_inserter(rule.target ? gateway.external : gateway.routed));
+		if (!rule.denies)
+			std::ranges::copy(
+				rule.destinations,
+				std::back_inserter(rule.target ? gateway.external : gateway.routed));
 	return std::make_shared<const Gateway>(std::move(gateway));
 }
 

@@ -117,7 +117,8 @@ TEST_CASE("an inbound rule that cannot work is refused with the reason")
 		{"from: [any], proto: tcp, ports: [1]", "list the inside hosts"},
 		{"from: [any], proto: icmp, to: ['2001:db8::1']", "icmpv6 needs"},
 		{"from: [0.0.0.0/0], proto: icmpv6, to: ['2001:db8::1']", "family in common"},
-		{"from_sets: [fed], proto: icmp, to: [10.0.0.5]", "has feeds"},
+		{"from_sets: [fed], action: reject", "not allow or deny"},
+		{"from: [any], action: deny, forward_to: 10.0.0.5", "forwards nothing"},
 	};
 	for (const auto &[keys, words] : cases)
 		check_refusal(text("sets: [{id: fed, feeds: [f]}]\ninbound: [{id: r, ", keys, "}]"), words);
@@ -230,4 +231,28 @@ TEST_CASE("imported tables keep rejects and tunnels, and those of a release with
 	const Site forwarding(web_forward("10.0.0.5"));
 	CHECK_FALSE(policy::import_tables(forwarding.accepted.policy,
 					  policy::export_tables(forwarding.compiled), {}));
+}
+
+TEST_CASE("an inbound deny closes later rules of both kinds, and warns where it closes nothing")
+{
+	const std::string web = "{id: web, from: [any], proto: tcp, ports: [80, 443], forward_to: 10.0.0.5}";
+	const Site site(R"(default_policy: reject
+inbound:
+  - {id: all, action: deny, from: [192.0.2.1, '2001:db8:9::1']}
+  - {id: plain, action: deny, from: [192.0.2.2], ports: [80], to: [203.0.113.1]}
+  - {id: ping, from: [any], proto: icmpv6, to: ['2001:db8:1::5']}
+  - )" + web + R"(
+tests:
+  - {from: 192.0.2.1, to: 203.0.113.1, proto: tcp, dport: 443, expect: deny, rule: inbound/all}
+  - {from: '2001:db8:9::1', to: '2001:db8:1::5', proto: icmpv6, expect: deny, rule: inbound/all}
+  - {from: 192.0.2.2, to: 203.0.113.1, proto: tcp, dport: 80, expect: deny, rule: inbound/plain}
+  - {from: 192.0.2.2, to: 203.0.113.1, proto: tcp, dport: 443, expect: allow}
+)");
+	CHECK(site.failures() == "");
+	CHECK_FALSE(site.warns(""));
+	CHECK(policy::parse(policy::to_json(site.accepted.policy), policy::Syntax::json).value() ==
+	      site.accepted.policy);
+	CHECK(Site(text("inbound: [", web, ", {id: late, action: deny, from: [any]}]")).warns("move it up"));
+	CHECK(Site(text("inbound: [{id: a, action: deny, from: [any], to: [10.0.0.5]}, ", web, ']'))
+		      .warns("public address"));
 }

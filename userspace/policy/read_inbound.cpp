@@ -43,8 +43,14 @@ void read_inbound_addresses(Reading &reading, Object &object, model::InboundRule
 void read_inbound_services(Reading &reading, Object &object, model::InboundRule &rule)
 {
 	model::Match match;
-	if (object.find_required("proto"))
+	if (rule.denies && !object.find("proto")) {
+		match.protocol = NW_PROTOCOL_TCP;
+		match.more_protocols = {NW_PROTOCOL_UDP};
+		if (!object.find("ports"))
+			match.more_protocols = {NW_PROTOCOL_UDP, NW_PROTOCOL_ICMP, NW_PROTOCOL_ICMPV6};
+	} else if (object.find_required("proto")) {
 		read_protocols(reading, object, match);
+	}
 	rule.protocols = match.more_protocols;
 	rule.protocols.insert(rule.protocols.begin(), match.protocol.value_or(0));
 	bool needs_ports = false;
@@ -56,6 +62,8 @@ void read_inbound_services(Reading &reading, Object &object, model::InboundRule 
 				     rule.target ? "a port forward takes only tcp and udp"
 						 : "an inbound rule takes only tcp, udp, icmp and icmpv6");
 	rule.ports = read_ports(reading, object, "ports");
+	if (rule.denies && needs_ports && !object.find("ports"))
+		rule.ports = {{1, UINT16_MAX}};
 	if (needs_ports == rule.ports.empty())
 		reading.fail("E_PORT", object.path("ports"),
 			     needs_ports ? "list the ports to open, or write ['1-65535'] for all"
@@ -109,12 +117,19 @@ model::InboundRule read_inbound_rule(Reading &reading, const Node &node, const P
 		reading.fail("E_RULE_ID", object.path("id"), "blank: an inbound rule needs a name");
 	(void)object.optional_text("description");
 	rule.target = read_target(reading, object);
+	const std::string action = lower(object.optional_text("action").value_or("allow"));
+	rule.denies = action == "deny";
+	if (!rule.denies && action != "allow")
+		reading.fail("E_ACTION", object.path("action"),
+			     text(quoted(action), " is not allow or deny"));
+	if (rule.denies && rule.target)
+		reading.fail(inbound_code, object.path("forward_to"), "a deny rule forwards nothing");
 	rule.expires_s = read_expiry(reading, object);
 	read_inbound_addresses(reading, object, rule);
 	read_inbound_services(reading, object, rule);
 	if (rule.target)
 		check_forward(reading, object, rule, rule.target->port);
-	else
+	else if (!rule.denies)
 		check_routed(reading, object, rule);
 	return rule;
 }

@@ -93,7 +93,7 @@ model::NamedSet read_set(Reading &reading, const Node &node, const Path &path)
 
 class ReferenceCheck {
 public:
-	enum class Use { sources, inbound_sources, destinations, ports };
+	enum class Use { sources, destinations, ports };
 
 	ReferenceCheck(Reading &reading, std::span<const model::NamedSet> sets) : reading_(reading)
 	{
@@ -117,10 +117,7 @@ private:
 			return text(quoted(id),
 				    " is not the id of a set: define it under the top-level key sets");
 		const auto [set, has_hostnames] = found->second;
-		if (use == Use::inbound_sources && !set->feeds.empty())
-			return text("set ", quoted(id),
-				    " has feeds: an inbound rule takes only sets that list their entries");
-		if ((use == Use::sources || use == Use::inbound_sources) && has_hostnames)
+		if (use == Use::sources && has_hostnames)
 			return text("set ", quoted(id), " has hostnames, which cannot be sources");
 		if (has_ports(*set) == (use == Use::ports) || (set->entries.empty() && set->feeds.empty()))
 			return {};
@@ -176,7 +173,7 @@ void read_sets(Reading &reading, Object &document, model::Policy &policy)
 	const Path inbound = document.path("inbound");
 	for (std::size_t i = 0; i < policy.inbound.size(); i++) {
 		const Path rule(inbound, i);
-		references.check({rule, "from_sets"}, policy.inbound[i].source_sets, inbound_sources);
+		references.check({rule, "from_sets"}, policy.inbound[i].source_sets, sources);
 	}
 	const Path groups = document.path("source_groups");
 	for (std::size_t g = 0; g < policy.source_groups.size(); g++) {

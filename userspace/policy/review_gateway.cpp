@@ -53,6 +53,19 @@ bool is_outside(const Gateway &gateway, std::span<const Network> networks)
 				    [&](const Network &each) { return touches(gateway.internal, each); });
 }
 
+// Empty unless a deny rule misses what its author probably means.
+std::string deny_warning(const model::InboundRule &deny, std::span<const model::InboundRule> later)
+{
+	if (std::ranges::all_of(later, &model::InboundRule::denies))
+		return "no allow rule follows, so this rule closes nothing: move it up";
+	for (const model::InboundRule &rule : later)
+		if (rule.target && !touches(deny.destinations, host_network(ipv4(0))) &&
+		    touches(deny.destinations, host_network(rule.target->address)))
+			return text("`to` is compared with the public address of ", quoted(rule.id),
+				    ", not with its target: omit it");
+	return {};
+}
+
 void add_inbound_warnings(const model::Policy &policy, const CompiledPolicy &compiled,
 			  std::vector<Warning> &out)
 {
@@ -69,6 +82,12 @@ void add_inbound_warnings(const model::Policy &policy, const CompiledPolicy &com
 			out.push_back({path, text("no packet reaches rule ", quoted(rule.id),
 						  ": its sets have no fitting address, or earlier rules "
 						  "match all of its packets")});
+		if (rule.denies) {
+			if (std::string what = deny_warning(rule, std::span(policy.inbound).subspan(i + 1));
+			    !what.empty())
+				out.push_back({path, std::move(what)});
+			continue;
+		}
 		const std::vector<Network> hosts =
 			rule.target ? std::vector{host_network(rule.target->address)} : rule.destinations;
 		if (is_outside(gateway, hosts))

@@ -89,7 +89,8 @@ bool CompiledPolicy::rejects(const nw_decision &decision) const
 	const bool is_denied = decision.verdict == NW_VERDICT_denied_by_rule ||
 			       decision.verdict == NW_VERDICT_denied_by_group ||
 			       decision.verdict == NW_VERDICT_denied_by_default;
-	return is_denied && tables_->has_rejects && rule_at(*tables_, model::Decider::of(decision)).rejects;
+	return is_denied && !is_inbound_rule(decision) && tables_->has_rejects &&
+	       rule_at(*tables_, model::Decider::of(decision)).rejects;
 }
 
 std::optional<Endpoint> CompiledPolicy::target_of(const nw_decision &decision, std::uint16_t port) const

@@ -41,8 +41,9 @@ std::optional<nw_decision> inbound_decision(const policy::CompiledPolicy &policy
 		return std::nullopt;
 	const nw_decision decision = policy::walk_inbound(policy, first, !flow.external_address().empty());
 	// A hairpin without a port forward goes to the mapping of another client.
-	return flow.direction() == "inbound" || policy::is_inbound_rule(decision) ? std::optional(decision)
-										  : std::nullopt;
+	return flow.direction() == "inbound" || decision.verdict == NW_VERDICT_forwarded_in_xdp
+		       ? std::optional(decision)
+		       : std::nullopt;
 }
 
 Result<EndingFlows> count_ending_flows(PollerLink &poller, const Clock &clock,
@@ -60,9 +61,10 @@ Result<EndingFlows> count_ending_flows(PollerLink &poller, const Clock &clock,
 		if (!then)
 			return passes(from, query, flow.server_name()) &&
 			       !passes(to, query, flow.server_name());
-		return policy::is_inbound_rule(*then) && (!now || !policy::is_inbound_rule(*now) ||
-							  from.target_of(*then, query.destination_port) !=
-								  to.target_of(*now, query.destination_port));
+		return then->verdict == NW_VERDICT_forwarded_in_xdp &&
+		       (!now || now->verdict != then->verdict ||
+			from.target_of(*then, query.destination_port) !=
+				to.target_of(*now, query.destination_port));
 	};
 	const auto status = poller.status(); // This call has a deadline, so it detects a stuck poller.
 	if (!status)

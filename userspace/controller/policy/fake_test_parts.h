@@ -147,19 +147,10 @@ public:
 	{
 		return fail(ErrorKind::not_found, "no edits");
 	}
-	bool knows_any_resolver = true;
-	bool takes_any_resolver() const override
+	std::uint32_t members_level = state::command_version;
+	bool takes_level(std::uint32_t level) const override
 	{
-		return knows_any_resolver;
-	}
-	bool knows_gateway = true;
-	bool takes_gateway() const override
-	{
-		return knows_gateway;
-	}
-	bool takes_sets() const override
-	{
-		return takes_hosts();
+		return !has_older_member && level <= members_level;
 	}
 	bool takes_hosts() const override
 	{

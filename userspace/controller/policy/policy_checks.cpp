@@ -56,6 +56,8 @@ std::string target_obstacle(const Address &target, const Facts &facts)
 std::string inbound_obstacle(const model::InboundRule &rule, const DataplaneConfig &config,
 			     const Facts &facts)
 {
+	if (rule.denies)
+		return {};
 	const bool translates = config.snat_mode != NW_SNAT_NONE;
 	if (!rule.target) {
 		if (!config.ipv6 && !are_ipv4(rule.destinations))
@@ -120,6 +122,15 @@ bool needs_gateway_level(const model::Policy &policy)
 		       return test.expects_reject || test.is_inbound ||
 			      model::is_tunnel(test.packet.protocol);
 	       });
+}
+
+bool needs_list_options_level(const model::Policy &policy)
+{
+	return std::ranges::any_of(policy.inbound, [&](const model::InboundRule &rule) {
+		return rule.denies || std::ranges::any_of(policy.sets, [&](const model::NamedSet &set) {
+			       return !set.feeds.empty() && std::ranges::count(rule.source_sets, set.id) != 0;
+		       });
+	});
 }
 
 std::vector<std::string> texts_of(const std::vector<policy::Warning> &warnings)

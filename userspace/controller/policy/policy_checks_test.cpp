@@ -17,7 +17,7 @@ constexpr std::string_view ssh_forward =
 TEST_CASE_FIXTURE(ControllerFixture, "gateway features are refused until every member knows them")
 {
 	start();
-	repository.knows_gateway = false;
+	repository.members_level = state::policy_gateway_version - 1;
 	REQUIRE(write(R"({"source_groups":[{"id":"g","mode":"enforce","sources":{"ips":["10.0.0.5"]}}]})"));
 	const auto is_refused = [](const Result<PolicyWritten> &written) {
 		return !written && written.error().what.starts_with("upgrade the remaining members");
@@ -36,11 +36,22 @@ TEST_CASE_FIXTURE(ControllerFixture, "any_resolver is refused until every member
 	const std::string group =
 		R"({"source_groups":[{"id":"g","mode":"enforce","sources":{"ips":["10.0.0.5"]})";
 	const std::string with_key = group + R"(,"any_resolver":true}]})";
-	repository.knows_any_resolver = false;
+	repository.members_level = state::policy_any_resolver_version - 1;
 	CHECK_FALSE(write(with_key));
-	repository.knows_any_resolver = true;
+	repository.members_level = state::policy_any_resolver_version;
 	CHECK(write(with_key).value().record.document.find("any_resolver") != std::string::npos);
 	CHECK(write(group + "}]}").value().record.document.find("any_resolver") == std::string::npos);
+}
+
+TEST_CASE_FIXTURE(ControllerFixture,
+		  "an inbound deny waits for older members, which would read it as an allow")
+{
+	start();
+	const std::string deny = R"({"inbound":[{"id":"no","action":"deny","from":["192.0.2.1"]}]})";
+	repository.members_level = state::list_options_version - 1;
+	CHECK_FALSE(write(deny));
+	repository.members_level++;
+	CHECK(write(deny).value().record.document.find(R"("action":"deny")") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(ControllerFixture,

@@ -4,6 +4,7 @@
 #include "base/address.h"
 #include "base/json_fields.h"
 #include "base/text.h"
+#include "store/state/feature_level.h"
 #include "store/records/records.h"
 #include "store/state/session.h"
 
@@ -39,20 +40,6 @@ std::string leaderless_content_of(const state::Store &store, std::uint64_t revis
 	const auto version =
 		fields ? json_fields::text_member(*fields, leaderless_version_field) : std::nullopt;
 	return version ? text(records::key::leaderless_contents, *version, '/') : "";
-}
-
-// Each leaderless member records its own feature level, which also counts while it is down. The releases
-// that recorded none have at least the level of `hosts`.
-bool all_members_know(const state::Store &store, std::uint32_t level)
-{
-	if (!store.is_intercepted())
-		return store.permits(level);
-	const auto members = store.list(records::key::leaderless_members);
-	return members && std::ranges::all_of(*members, [&](const state::Record &member) {
-		       const auto fields = json_fields::object_of(member.value).value_or(json::object());
-		       return json_fields::integer_member(fields, "feature_level")
-				      .value_or(state::policy_hosts_version) >= level;
-	       });
 }
 
 std::uint64_t base_of(const PolicyRecord &record)
@@ -267,19 +254,9 @@ Result<std::vector<policy::RuleEdit>> PolicyRecords::edits(const PolicyRecord &r
 	return found;
 }
 
-bool PolicyRecords::takes_gateway() const
+bool PolicyRecords::takes_level(std::uint32_t level) const
 {
-	return all_members_know(store_, state::policy_gateway_version);
-}
-
-bool PolicyRecords::takes_any_resolver() const
-{
-	return all_members_know(store_, state::policy_any_resolver_version);
-}
-
-bool PolicyRecords::takes_sets() const
-{
-	return all_members_know(store_, state::policy_sets_version);
+	return state::all_members_know(store_, level);
 }
 
 bool PolicyRecords::takes_hosts() const

@@ -32,9 +32,7 @@ public:
 								  std::uint64_t after) const override;
 	[[nodiscard]] bool takes_edits() const override;
 	[[nodiscard]] bool takes_hosts() const override;
-	[[nodiscard]] bool takes_sets() const override;
-	[[nodiscard]] bool takes_gateway() const override;
-	[[nodiscard]] bool takes_any_resolver() const override;
+	[[nodiscard]] bool takes_level(std::uint32_t level) const override;
 	[[nodiscard]] Result<std::vector<PolicyRecord>> history() const override;
 	[[nodiscard]] Result<PolicyRecord> at(std::uint64_t revision) const override;
 	[[nodiscard]] Result<> commit(const PolicyState &before, const PolicyRecord &next,

@@ -4,6 +4,7 @@
 #include "api/handling/policy_control.h"
 #include "base/result.h"
 #include "policy/edit.h"
+#include "store/state/state.h"
 
 #include <cstdint>
 #include <optional>
@@ -47,9 +48,7 @@ public:
 	[[nodiscard]] virtual bool takes_edits() const = 0; // commit() may be given a delta
 	// Whether every member understands hosts, dns_order, lists of protocols and PolicyRecord::yaml.
 	[[nodiscard]] virtual bool takes_hosts() const = 0;
-	[[nodiscard]] virtual bool takes_sets() const = 0;
-	[[nodiscard]] virtual bool takes_gateway() const = 0;
-	[[nodiscard]] virtual bool takes_any_resolver() const = 0;
+	[[nodiscard]] virtual bool takes_level(std::uint32_t level) const = 0;
 	// Newest first, without documents.
 	[[nodiscard]] virtual Result<std::vector<PolicyRecord>> history() const = 0;
 	// not_found: never written, or longer ago than history_limit_count revisions.

@@ -56,7 +56,7 @@ policy::Terms parse_options(const PolicyWrite &write, const PolicyConfig &config
 
 Result<> check_member_support(const PolicyRepository &repository, const model::Policy &written)
 {
-	if (policy::uses_sets(written) && !repository.takes_sets())
+	if (policy::uses_sets(written) && !repository.takes_level(state::policy_sets_version))
 		return fail(ErrorKind::conflict,
 			    "upgrade the remaining members first: they do not know sets, "
 			    "expires, threat_action or Kubernetes sources");
@@ -64,12 +64,16 @@ Result<> check_member_support(const PolicyRepository &repository, const model::P
 		return fail(ErrorKind::conflict,
 			    "upgrade the remaining members first: they do not know hosts, lists in proto, "
 			    "hostnames in tests, or dns_order (which policy.dns_binding sets)");
-	if (needs_gateway_level(written) && !repository.takes_gateway())
+	if (needs_gateway_level(written) && !repository.takes_level(state::policy_gateway_version))
 		return fail(ErrorKind::conflict, "upgrade the remaining members first: they do not know "
 						 "reject, inbound, match.internal, ESP or GRE");
-	if (policy::uses_any_resolver(written) && !repository.takes_any_resolver())
+	if (policy::uses_any_resolver(written) && !repository.takes_level(state::policy_any_resolver_version))
 		return fail(ErrorKind::conflict,
 			    "upgrade the remaining members first: they do not know any_resolver");
+	if (needs_list_options_level(written) && !repository.takes_level(state::list_options_version))
+		return fail(
+			ErrorKind::conflict,
+			"upgrade the remaining members first: their inbound rules cannot deny or use feeds");
 	return {};
 }
 

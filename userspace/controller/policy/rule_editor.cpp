@@ -65,7 +65,7 @@ Result<PolicyWritten> RuleEditor::edit(const PolicyWrite &asked, const api::Rule
 				     (!needs_hosts_level(prepared->change.rule) ||
 				      current_.repository->takes_hosts()) &&
 				     (!needs_gateway_level(prepared->change.rule) ||
-				      current_.repository->takes_gateway()) &&
+				      current_.repository->takes_level(state::policy_gateway_version)) &&
 				     !means_the_same(*known, prepared->change)
 			     ? delta_of(change)
 			     : std::nullopt;

@@ -38,6 +38,23 @@ void choose_external_address(PacketRoute &way, const Address &client, const data
 			    text("no SNAT address on ", way.egress, " yet")};
 }
 
+// XDP treats a packet that an inbound rule denies like one that no rule allows.
+void name_inbound_denial(const policy::CompiledPolicy &policy, std::uint32_t generation,
+			 const model::Packet &packet, dataplane::Explanation &explanation)
+{
+	const bool is_to_node = explanation.verdict == NW_VERDICT_dropped_own_address;
+	if (!is_to_node && explanation.verdict != NW_VERDICT_dropped_no_flow &&
+	    explanation.verdict != NW_VERDICT_dropped_external_source)
+		return;
+	const nw_decision decision = policy::walk_inbound(policy, packet, is_to_node);
+	if (decision.verdict != NW_VERDICT_denied_by_rule)
+		return;
+	explanation.decision = decision;
+	explanation.generation = generation;
+	explanation.decided = true;
+	explanation.verdict = NW_VERDICT_denied_by_rule;
+}
+
 } // namespace
 
 NodeMonitor::NodeMonitor(Dependencies deps) : deps_(std::move(deps)) {}
@@ -149,9 +166,11 @@ Result<NamedExplanation> NodeMonitor::evaluate(const model::Packet &question,
 					       std::optional<std::uint32_t> port, const Assumption *assumed)
 {
 	bool is_built_in = false;
+	std::uint32_t generation = 0;
 	std::optional<policy::CompiledPolicy> tables;
 	auto explanation = deps_.loop.call([&] {
 		tables = deps_.control.enforced_tables();
+		generation = deps_.enforcer.generation();
 		is_built_in = is_unwritten(true);
 		return port ? deps_.enforcer.explain_on(*port, question) : deps_.enforcer.explain(question);
 	});
@@ -171,6 +190,8 @@ Result<NamedExplanation> NodeMonitor::evaluate(const model::Packet &question,
 		else if (!was_allowed)
 			explanation->verdict = NW_VERDICT_handed_to_poller;
 	}
+	if (tables)
+		name_inbound_denial(*tables, generation, question, *explanation);
 	NamedExplanation named{*explanation, {}, {}, {}};
 	named.revision = deps_.generations.origin(explanation->generation).revision;
 	named.is_unwritten = is_built_in;

@@ -40,6 +40,10 @@ public:
 	{
 		return reports_;
 	}
+	[[nodiscard]] const NamedSets &named_sets() const
+	{
+		return sets_;
+	}
 	[[nodiscard]] Tally &tally()
 	{
 		return tally_;

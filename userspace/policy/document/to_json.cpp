@@ -274,6 +274,7 @@ Node node_of(const model::InboundRule &rule)
 	std::ranges::transform(rule.protocols, std::back_inserter(protocols), format_protocol);
 	return Fields()
 		.set("id", node_of(rule.id))
+		.set("action", rule.denies ? std::optional<std::string>("deny") : std::nullopt)
 		.list("from", rule.sources)
 		.list("from_sets", rule.source_sets)
 		.list("proto", protocols)

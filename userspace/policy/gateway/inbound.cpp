@@ -47,17 +47,20 @@ void add_entry(const model::InboundRule &rule, std::uint32_t index, bool is_ipv4
 {
 	const Intervals &family = is_ipv4 ? ipv4_numbers : ipv6_numbers;
 	const std::uint32_t kind = rule.target ? NW_INBOUND_FORWARDED : NW_INBOUND_ROUTED;
-	const Intervals destinations = rule.target && rule.destinations.empty()
-					       ? ipv4_numbers
+	const Intervals destinations = rule.destinations.empty()
+					       ? (rule.denies ? family : ipv4_numbers)
 					       : out.families.destination.intervals_of(rule.destinations);
 	std::array<Intervals, NW_FIELD_COUNT> sets{
 		intersection(out.families.source.intervals_of(rule.sources), family),
-		intersection(destinations, family), services_of(rule, is_ipv4), Intervals{{kind, kind}}};
+		intersection(destinations, family), services_of(rule, is_ipv4),
+		Intervals{{kind, rule.denies ? std::uint32_t{NW_INBOUND_FORWARDED} : kind}}};
 	if (std::ranges::any_of(sets, [](const Intervals &set) { return set.empty(); }))
 		return;
 	Entry entry{.decision = {NW_VERDICT_forwarded_in_xdp, 0, NW_INBOUND_GROUP, index, NW_NO_GROUP, 0,
 				 NW_NO_RULE},
 		    .group = NW_NO_GROUP};
+	if (rule.denies)
+		entry.decision.verdict = NW_VERDICT_denied_by_rule;
 	for (std::size_t field = 0; field < NW_FIELD_COUNT; field++) {
 		std::vector<Intervals> &known = out.sets[field];
 		entry.set[field] =
@@ -77,8 +80,9 @@ std::uint32_t with_rule_number(const Classifier &diagram, std::uint32_t referenc
 {
 	if (NW_REF_FIELD(reference) != NW_FIELD_DECISION)
 		return reference;
-	const std::uint32_t rule = diagram.decisions[NW_REF_INDEX(reference)].rule;
-	return NW_REF(NW_FIELD_DECISION, rule == NW_NO_RULE ? 0 : rule + 1);
+	const nw_decision &decision = diagram.decisions[NW_REF_INDEX(reference)];
+	return NW_REF(NW_FIELD_DECISION,
+		      decision.verdict == NW_VERDICT_forwarded_in_xdp ? decision.rule + 1 : 0);
 }
 
 } // namespace

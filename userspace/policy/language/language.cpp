@@ -35,7 +35,7 @@ constexpr ObjectKind objects_of_a_document[] = {
 	{http_path, "path.", "PolicyHttpPath", "", false},
 	{http_query, "query.", "PolicyHttpQuery", "", false},
 	{http_headers, "headers.", "PolicyHttpHeaders", "", false},
-	{inbound, "inbound[].", "PolicyInboundRule", "needs from or from_sets, and forward_to or to", true},
+	{inbound, "inbound[].", "PolicyInboundRule", "needs from or from_sets; an allow rule also needs proto, and forward_to or to", true},
 	{test, "tests[].", "PolicyTest", "a test packet and its expected result", true},
 };
 
@@ -146,9 +146,10 @@ constexpr Key keys[] = {
 
 	{inbound, "id", Absent::stays, must, label, none, "", "Unique rule name. Events and `explain` show it with the group `inbound`."},
 	{inbound, "description", Absent::stays, may, words, none, "none", "Free text without an effect on traffic."},
-	{inbound, "from", Absent::stays, may, inbound_sources, none, "required without `from_sets`", "Sources that may connect. The entry `any` matches every address."},
-	{inbound, "from_sets", Absent::stays, may, set_ids, none, "none", "[Sets](sets.md) that extend `from`. They cannot have feeds or hostnames."},
-	{inbound, "proto", Absent::stays, must, inbound_protocol, none, "", "IP protocol. `icmp` and `icmpv6` match only ping, and cannot have `forward_to`."},
+	{inbound, "action", Absent::stays, may, inbound_action, none, "`allow`", "A deny rule closes what later rules would open. Without `proto`, `ports` or `to`, it matches all of them."},
+	{inbound, "from", Absent::stays, may, inbound_sources, none, "required without `from_sets`", "Sources of the connection. The entry `any` matches every address."},
+	{inbound, "from_sets", Absent::stays, may, set_ids, none, "none", "[Sets](sets.md) that extend `from`. They can have feeds, but no hostnames."},
+	{inbound, "proto", Absent::stays, may, inbound_protocol, none, "required to allow", "IP protocol. `icmp` and `icmpv6` match only ping, and cannot have `forward_to`."},
 	{inbound, "ports", Absent::stays, may, ports, none, "required for TCP and UDP", "Ports that the client connects to."},
 	{inbound, "to", Absent::stays, may, prefixes, none, "all SNAT addresses with `forward_to`, else required", "Addresses that the client connects to."},
 	{inbound, "forward_to", Absent::stays, may, target, none, "none: the packet is routed", "Inside host of a port forward. With a port, `ports` must be one port or one range, which then starts at this port."},

@@ -79,6 +79,7 @@ enum class Value {
 	set_value,
 	time,
 	threat_action,
+	inbound_action,
 	flag,
 	inbound_sources,
 	inbound_protocol,

@@ -57,6 +57,7 @@ constexpr ValueSchema value_schemas[] = {
 	{Value::set_value, "address, network, range, hostname or port", "", R"({"type": ["string", "integer"], "minimum": 0, "maximum": 65535, "pattern": "\\S", "examples": ["192.0.2.0/24", 443]})"},
 	{Value::time, "date or time", "", R"({"type": "string", "pattern": "^\\d{4}-\\d\\d-\\d\\d([Tt].+)?$", "examples": ["2030-01-31", "2030-01-31T18:00:00+01:00"]})"},
 	{Value::threat_action, "`alert` or `deny`", "", R"({"type": "string", "enum": ["alert", "deny"]})"},
+	{Value::inbound_action, "`allow` or `deny`", "", R"({"type": "string", "enum": ["allow", "deny"]})"},
 	{Value::flag, "`true` or `false`", "", R"({"type": "boolean"})"},
 	{Value::inbound_sources, "list of networks, addresses or `any`", "", R"({"type": "array", "items": {"type": "string", "pattern": "^\\s*([Aa][Nn][Yy]|[0-9A-Fa-f.:]+(/\\d+)?)\\s*$", "examples": ["any", "192.0.2.0/24"]}})"},
 	{Value::inbound_protocol, "`tcp`, `udp`, `icmp`, `icmpv6`, or a list", "", R"({"type": ["string", "integer", "array"], "minItems": 1, "items": {"type": ["string", "integer"], "minimum": 1, "maximum": 58, "pattern": "^([Tt][Cc][Pp]|[Uu][Dd][Pp]|[Ii][Cc][Mm][Pp]([Vv]6)?|0*(1|6|17|58))$", "examples": ["tcp", "udp"]}, "minimum": 1, "maximum": 58, "pattern": "^([Tt][Cc][Pp]|[Uu][Dd][Pp]|[Ii][Cc][Mm][Pp]([Vv]6)?|0*(1|6|17|58))$", "examples": ["tcp", "udp"]})"},

@@ -222,7 +222,8 @@ struct SourceGroup {
 
 inline constexpr const char *inbound_group_id = "inbound"; // Reports name an inbound rule "inbound/ID".
 
-// Allows connections from outside. It is a port forward if it has a target, and otherwise a routed rule.
+// Decides on connections from outside. An allow rule with a target is a port forward, and any other is
+// routed.
 struct InboundRule {
 	std::string id;
 	std::vector<Network> sources = {}; // Unlike other lists, an empty one matches nothing.
@@ -232,6 +233,7 @@ struct InboundRule {
 	std::vector<Network> destinations = {};
 	std::optional<Endpoint> target = {}; // Its port replaces the first of `ports`; 0 keeps all ports.
 	std::int64_t expires_s = never_s;
+	bool denies = false; // It closes what later rules of both kinds would open.
 
 	bool operator==(const InboundRule &) const = default;
 };

@@ -52,11 +52,9 @@ public:
 
 	Result<> resolve(model::SourceGroup &group)
 	{
-		Content sources = content_of(std::exchange(group.sources.sets, {}));
-		for (const std::string &name : sources.feeds)
-			if (auto added = add_source_feed(name, sources.networks); !added)
-				return added;
-		std::ranges::copy(sources.networks, std::back_inserter(group.sources.prefixes));
+		if (auto added = add_sources(std::exchange(group.sources.sets, {}), group.sources.prefixes);
+		    !added)
+			return added;
 		if (group.denies_threats ||
 		    std::ranges::any_of(group.rules, [](const auto &rule) { return uses_sets(rule); }))
 			resolve_rules(group);
@@ -69,8 +67,8 @@ public:
 
 	Result<> resolve(model::InboundRule &rule)
 	{
-		std::ranges::copy(content_of(std::exchange(rule.source_sets, {})).networks,
-				  std::back_inserter(rule.sources));
+		if (auto added = add_sources(std::exchange(rule.source_sets, {}), rule.sources); !added)
+			return added;
 		if (has_expired(std::exchange(rule.expires_s, model::never_s)))
 			rule.sources.clear();
 		if (expanded_count_ <= expanded_limit_count)
@@ -124,6 +122,16 @@ private:
 		static const FeedBinding unknown;
 		const auto found = bindings_.feeds.find(name);
 		return found == bindings_.feeds.end() ? unknown : found->second;
+	}
+
+	Result<> add_sources(std::span<const std::string> ids, std::vector<Network> &networks)
+	{
+		const Content content = content_of(ids);
+		std::ranges::copy(content.networks, std::back_inserter(networks));
+		for (const std::string &name : content.feeds)
+			if (auto added = add_source_feed(name, networks); !added)
+				return added;
+		return {};
 	}
 
 	Result<> add_source_feed(const std::string &name, std::vector<Network> &networks)

@@ -102,9 +102,12 @@ std::vector<SetMatch> set_matches(const NamedSets &sets, const model::Packet &pa
 		return {};
 	const auto &groups = active->written.source_groups;
 	const auto deciding = std::ranges::find(groups, group, &model::SourceGroup::id);
-	if (deciding == groups.end())
-		return {};
 	Search search(sets, *active, packet, name);
+	for (const model::InboundRule &each : active->written.inbound)
+		if (group == model::inbound_group_id && rule == each.id)
+			search.add_sets(each.source_sets, true);
+	if (deciding == groups.end())
+		return std::move(search.found);
 	search.add_sets(deciding->sources.sets, true);
 	for (const model::KubernetesSource &selector :
 	     sets.selectors().matching(deciding->sources.kubernetes, packet.source))

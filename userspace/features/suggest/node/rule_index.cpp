@@ -129,8 +129,9 @@ RuleIndex::RuleIndex(const api::PolicyRecord &record) : revision(record.revision
 		Members rule = set_members(stored_rule);
 		const std::string id = decoded_text(rule["id"]);
 		rows_.push_back({groups_.size() - 1, lines.of_inbound(rows_.size() - first_inbound),
-				 usage::rule_key(groups_.back(), id), id, "allow", "enforce",
-				 inbound_match(rule), decoded_text(rule["expires"])});
+				 usage::rule_key(groups_.back(), id), id,
+				 rule.contains("action") ? lower(decoded_text(rule["action"])) : "allow",
+				 "enforce", inbound_match(rule), decoded_text(rule["expires"])});
 	});
 }
 
@@ -153,8 +154,9 @@ RuleIndex::Page RuleIndex::page(const Query &query, const usage::RuleCounts &cou
 		     lower(text(group, '/', row.id, ' ', row.match)).find(search) == std::string::npos))
 			continue;
 		const usage::RuleCount count = counts.of(row.key);
+		const bool is_counted = group != model::inbound_group_id || row.action == "allow";
 		if (!query.unused_since_s ||
-		    (count.counted_since_s != 0 &&
+		    (is_counted && count.counted_since_s != 0 &&
 		     (count.last_used_s == 0 || count.last_used_s < *query.unused_since_s)))
 			found.emplace_back(&row, count);
 	}
