@@ -59,6 +59,7 @@ Result<Json> definition_of(const Session &session)
 	const std::vector<std::string> selection = words.all("--select");
 	Json body = Json::object({{"select", Json::Array(selection.begin(), selection.end())},
 				  {"keep_reserved", words.has("--keep-reserved")},
+				  {"include_subdomains", words.has("--include-subdomains")},
 				  {"use_url_hosts", words.has("--use-url-hosts")}});
 	for (const auto &[option, key] :
 	     {std::pair("--url", "url"), {"--list-format", "format"}, {"--threat", "threat_severity"}})

@@ -56,6 +56,7 @@ Json json_of_feed(const feeds::Feed &feed, std::size_t limit)
 				  {"entry_count", std::uint64_t{feed.entries.size()}},
 				  {"skipped", json_of_omissions(feed.skipped)},
 				  {"reserved", json_of_omissions(feed.reserved)},
+				  {"ignored", json_of_omissions(feed.ignored)},
 				  {"warnings", Json::Array(feed.warnings.begin(), feed.warnings.end())}});
 	json.set("entries", std::move(entries));
 	return json;
@@ -74,7 +75,8 @@ Result<> preview_feed(Session &session)
 	}
 	feeds::ReadOptions options{.selection = words.all("--select"),
 				   .keeps_reserved = words.has("--keep-reserved"),
-				   .now_s = session.world.now_s()};
+				   .now_s = session.world.now_s(),
+				   .includes_subdomains = words.has("--include-subdomains")};
 	if (words.has("--list-format"))
 		options.format = static_cast<feeds::Format>(
 			std::ranges::find(feeds::format_names, words.get("--list-format")) -
@@ -105,6 +107,8 @@ std::vector<Option> list_reading_options()
 		 .value = "KEY=VALUE",
 		 .help = "Take only matching records, such as region=eu-west-1",
 		 .repeated = true},
+		{.name = "--include-subdomains",
+		 .help = "Read name and *.name as the name and all its subdomains"},
 		{.name = "--keep-reserved", .help = "Keep private and reserved networks"}};
 }
 

@@ -43,6 +43,7 @@ std::string render_entries(const Json &version, std::uint64_t count, std::vector
 			    ? ""
 			    : text("and ", count - shown_count, " more; --limit shows them\n"),
 		    render_omissions(version["skipped"], "skipped", style),
+		    render_omissions(version["ignored"], "repeated or without effect", style),
 		    render_omissions(version["reserved"],
 				     "private or reserved, left out without --keep-reserved", style),
 		    render_omissions(version["never_blocked"],
@@ -82,6 +83,7 @@ std::string render_feed(const Json &feed, const Style &style)
 					 {"threat severity", "threat_severity"}})
 		out += field_line(title, feed[key].text());
 	out += field_line("selection", joined_texts(feed["select"])) +
+	       field_line("subdomains", feed["include_subdomains"].truth() ? "included" : "") +
 	       field_line("in sets", joined_texts(feed["used_by"]));
 	if (!feed["enforced"].is_null())
 		out += render_feed_version(feed["enforced"], style);

@@ -15,7 +15,7 @@ namespace neuwerk::api {
 namespace {
 
 constexpr long connect_timeout_ms = 20'000;
-constexpr const char *kept_headers[] = {"etag", "last-modified"};
+constexpr const char *kept_headers[] = {"etag", "last-modified", "x-taxii-date-added-last"};
 
 struct Cleanup {
 	void operator()(curl_slist *list) const

@@ -42,7 +42,7 @@ struct OutboundRequest {
 struct OutboundResponse {
 	int status;
 	std::string body;
-	std::map<std::string, std::string> headers = {}; // etag and last-modified
+	std::map<std::string, std::string> headers = {}; // only those that feeds need
 	std::int64_t retry_after_s = 0;
 };
 

@@ -70,6 +70,7 @@ Result<Definition> Definition::of_request(std::string name, std::string_view jso
 	fields.optional("select", feed.selection);
 	fields.optional("keep_reserved", feed.keeps_reserved);
 	fields.optional("use_url_hosts", feed.uses_url_hosts);
+	fields.optional("include_subdomains", feed.includes_subdomains);
 	fields.optional("interval_secs", feed.interval_s);
 	fields.optional("threat_severity", feed.severity, {"none", "low", "medium", "high", "critical"});
 	feed.url = trimmed(feed.url);
@@ -101,7 +102,8 @@ Result<Definition> Definition::of_record(std::string_view json, const crypto::Se
 			fields.number("keep_reserved") != 0,
 			fields.number("use_url_hosts") != 0,
 			fields.number("interval_secs"),
-			fields.text("threat_severity")};
+			fields.text("threat_severity"),
+			fields.text_or("names", "exact") == "domains"};
 	return fields.check().and_then([&] { return source.check(); }).map([&] { return feed; });
 }
 
@@ -119,6 +121,7 @@ std::string Definition::record(const crypto::SealingKey &sealing) const
 		.set("use_url_hosts", uses_url_hosts ? 1 : 0)
 		.set("interval_secs", interval_s)
 		.set("threat_severity", severity)
+		.set("names", includes_subdomains ? "domains" : "exact")
 		.json();
 }
 
@@ -127,7 +130,7 @@ ReadOptions Definition::read_options(std::int64_t now_s) const
 	const auto index =
 		static_cast<std::size_t>(std::ranges::find(format_names, format) - format_names.begin());
 	return {index < format_names.size() ? std::optional(static_cast<Format>(index)) : std::nullopt,
-		selection, keeps_reserved, now_s};
+		selection, keeps_reserved, now_s, includes_subdomains};
 }
 
 std::string Definition::source() const
@@ -151,7 +154,7 @@ bool Definition::reads_like(const Definition &other) const
 {
 	const auto meaning = [](const Definition &feed) {
 		return std::tie(feed.url, feed.headers, feed.format, feed.selection, feed.keeps_reserved,
-				feed.uses_url_hosts);
+				feed.uses_url_hosts, feed.includes_subdomains);
 	};
 	return meaning(*this) == meaning(other);
 }

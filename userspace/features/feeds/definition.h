@@ -19,6 +19,7 @@ struct Definition {
 	bool keeps_reserved = false, uses_url_hosts = false;
 	std::int64_t interval_s = default_interval_s;
 	std::string severity = {}; // empty: it is no threat feed
+	bool includes_subdomains = false;
 
 	// Reads the body of a request. The names threatfox, urlhaus and spamhaus_drop imply a severity.
 	[[nodiscard]] static Result<Definition> of_request(std::string name, std::string_view json);

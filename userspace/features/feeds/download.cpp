@@ -19,6 +19,11 @@ constexpr std::string_view taxii_type = "application/taxii+json;version=2.1";
 std::string with_parameter(std::string_view url, std::string_view key, std::string_view value)
 {
 	url = url.substr(0, url.find('#'));
+	for (const char separator : {'?', '&'})
+		if (const std::size_t old = url.find(text(separator, key, '='));
+		    old != std::string_view::npos)
+			return text(url.substr(0, old + 1), key, '=', api::escape_query_value(value),
+				    url.substr(std::min(url.find('&', old + 1), url.size())));
 	return text(url, url.find('?') == std::string_view::npos ? '?' : '&', key, '=',
 		    api::escape_query_value(value));
 }
@@ -53,12 +58,19 @@ std::vector<std::string> headers_of(const Definition &feed)
 	return headers;
 }
 
-std::string next_page_of(const std::string &page)
+// A server pages by `next`, or else by the time at which it added the last object (TAXII 2.1, section 3.5).
+std::string next_url_of(const Definition &feed, api::OutboundResponse &page)
 {
-	const auto envelope =
-		page.find("\"more\"") == std::string::npos ? std::nullopt : json_fields::object_of(page);
+	const auto envelope = page.body.find("\"more\"") == std::string::npos
+				      ? std::nullopt
+				      : json_fields::object_of(page.body);
 	const boost::json::value *more = envelope ? envelope->if_contains("more") : nullptr;
-	return more && *more == true ? json_fields::text_member(*envelope, "next").value_or("") : "";
+	if (!more || *more != true)
+		return {};
+	if (const std::string next = json_fields::text_member(*envelope, "next").value_or(""); !next.empty())
+		return with_parameter(first_url(feed), "next", next);
+	const std::string &last = page.headers["x-taxii-date-added-last"];
+	return last.empty() ? "" : with_parameter(first_url(feed), "added_after", last);
 }
 
 std::string validator_in(api::OutboundResponse &response, const std::string &name)
@@ -112,14 +124,17 @@ Download download(const Definition &feed, const Validators &known, const Downloa
 			return {status_error(response->status, pages.size() + 1),
 				{},
 				response->retry_after_s};
-		const std::string next = next_page_of(pages.emplace_back(std::move(response->body)));
+		const std::string next = next_url_of(feed, *response);
+		if (next == request.url && !pages.empty() && pages.back() == response->body)
+			return {fail(ErrorKind::unavailable, text("the server repeats page ", pages.size()))};
+		pages.push_back(std::move(response->body));
 		if (next.empty() &&
 		    pages.size() == 1) // The first page of several says nothing about the others.
 			return {std::move(pages),
 				{validator_in(*response, "etag"), validator_in(*response, "last-modified")}};
 		if (next.empty())
 			return {std::move(pages)};
-		request.url = with_parameter(first_url(feed), "next", next);
+		request.url = next;
 		request.headers = headers_of(feed);
 		request.limit_bytes -= pages.back().size();
 	}

@@ -72,7 +72,14 @@ void Feeds::open()
 	};
 	repository_.emplace(feeds::Repository::Dependencies{
 		cluster_.store(), cluster_.sealing(), cluster_.node_id(), context_.now_ms, never_blocked,
-		[this](const std::string &feed, const feeds::Summary &size) {
+		[this](const std::string &feed, const feeds::Summary &size) -> Result<> {
+			// The policy would no longer compile, also after a reboot.
+			if (const auto active = sets_.active_policy();
+			    active && active->source_feeds.contains(feed) &&
+			    size.network_count > policy::source_feed_limit_count)
+				return fail(ErrorKind::resource_exhausted,
+					    text("it selects sources, and has more than ",
+						 policy::source_feed_limit_count, " networks"));
 			return sets_.feeds()->check_size(feed, size.network_count, size.name_count);
 		},
 		[this](const std::string &feed) { return loader_ ? loader_->load(feed) : Result<>(); }});

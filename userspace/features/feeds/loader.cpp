@@ -60,7 +60,9 @@ Result<sets::SharedList> Loader::read(const std::string &feed, const sets::Share
 	return store_.get(text(records::key::feed_statuses, feed))
 		.map([](const std::optional<state::Record> &record) {
 			const Status status = record ? Status::parse(record->value) : Status();
-			return status.has_entries() || status.error.empty() ? nullptr : unread_list();
+			return status.has_entries() || (status.error + status.hold_reason).empty()
+				       ? nullptr
+				       : unread_list();
 		});
 }
 

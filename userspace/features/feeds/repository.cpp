@@ -4,6 +4,7 @@
 #include "base/heap.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "store/state/feature_level.h"
 #include "base/timestamps.h"
 #include "store/records/records.h"
 
@@ -118,9 +119,8 @@ Result<> Repository::store_version(StoredFeed &feed, Version version, Operations
 	head.updated_ms = is_same ? (*old)->updated_ms : deps_.now_ms();
 	head.source = feed.definition.source();
 	head.severity = feed.definition.severity;
-	status.hold_reason = std::exchange(status.has_new_source, false)
-				     ? ""
-				     : reason_to_hold(status.enforced, version.summary);
+	status.hold_reason = reason_to_hold(
+		std::exchange(status.has_new_source, false) ? Summary() : status.enforced, version.summary);
 	const bool is_held = !status.hold_reason.empty();
 	status.held = is_held ? version.summary : Summary();
 	if (!is_held) {
@@ -142,6 +142,9 @@ Result<> Repository::put(const Definition &feed, std::optional<std::string> cont
 {
 	if (content && !feed.url.empty())
 		return fail(ErrorKind::invalid_argument, "a feed has either a url or uploaded content");
+	if (feed.includes_subdomains && !state::all_members_know(deps_.store, state::list_options_version))
+		return fail(ErrorKind::conflict,
+			    "upgrade the remaining members first: they do not know include_subdomains");
 	std::optional<Version> version;
 	if (content) {
 		auto made = read(feed, pages_of(std::move(*content)));

@@ -112,6 +112,38 @@ TEST_CASE_FIXTURE(Publisher, "one changed entry writes one part, and old parts a
 	CHECK(records().empty());
 }
 
+TEST_CASE_FIXTURE(Publisher, "a list that loses many lines is held, until that share is approved")
+{
+	const std::string unread = "a b\nc d\ne f\ng h\ni j\n";
+	add();
+	CHECK(reply({200, hosts_up_to(5) + unread})
+		      .hold_reason.starts_with(
+			      "5 of its 10 items are skipped, the first at position 6: 'a b'"));
+	CHECK(enforced_count() == 0);
+	REQUIRE(repository.approve("list", "", "test"));
+	CHECK(reply({200, hosts_up_to(6) + unread}).hold_reason.empty());
+	CHECK(reply({200, hosts_up_to(7)}).hold_reason.empty());
+	CHECK_FALSE(reply({200, hosts_up_to(8) + unread}).hold_reason.empty());
+	CHECK(enforced_count() == 7);
+}
+
+// OpenCTI-Platform/opencti#5681, OpenCTI-Platform/connectors#7604
+TEST_CASE("TAXII pages follow either next or the date, and a page that repeats ends the download")
+{
+	const std::string url = "https://taxii.example/collections/1/objects/?added_after=";
+	std::vector<std::string> asked;
+	const auto serve = [&](const api::OutboundRequest &request) {
+		asked.push_back(request.url.substr(url.size()));
+		api::OutboundResponse page{200, asked.size() == 1 ? R"({"more":true,"next":"2"})"
+								  : R"({"more":true})"};
+		page.headers["x-taxii-date-added-last"] = "2026+00";
+		return page;
+	};
+	CHECK(download({"list", url + "2020&limit=5"}, {}, {.fetch = serve}).pages.error().what ==
+	      "the server repeats page 2");
+	CHECK(asked == std::vector<std::string>{"2020&limit=5", "2020&limit=5&next=2", "2026%2B00&limit=5"});
+}
+
 TEST_CASE_FIXTURE(Publisher, "a held version is dropped when the list recovers")
 {
 	add();

@@ -25,6 +25,7 @@ const std::vector<api::Schema> schemas{
 "networks": {"type": "integer"}, "hostnames": {"type": "integer"}, "alert_only": {"type": "integer", "description": "entries that rules ignore"},
 "ipv4_addresses": {"type": "integer"}, "ipv6_sites": {"type": "integer", "description": "networks of 48 bits"},
 "skipped": {"$ref": "#/components/schemas/FeedOmissions"}, "reserved": {"$ref": "#/components/schemas/FeedOmissions"},
+"ignored": {"$ref": "#/components/schemas/FeedOmissions"},
 "never_blocked": {"$ref": "#/components/schemas/FeedOmissions"}, "warnings": {"type": "array", "items": {"type": "string"}},
 "entries": {"type": "array", "description": "a sample; not in the list of feeds", "items": {"type": "object", "properties": {
 "entry": {"type": "string"}, "kind": {"type": "string", "enum": ["network", "host", "exception", "url_host"]},
@@ -32,7 +33,8 @@ const std::vector<api::Schema> schemas{
 "expires": {"type": ["string", "null"]}}}}}})"},
 	{"Feed", R"({"type": "object", "properties": {"name": {"type": "string"}, "source": {"type": "string", "description": "the scheme and host, or upload"},
 "format": {"type": ["string", "null"]}, "select": {"type": "array", "items": {"type": "string"}}, "keep_reserved": {"type": "boolean"},
-"use_url_hosts": {"type": "boolean"}, "interval_secs": {"type": "integer"}, "threat_severity": {"type": "string"},
+"use_url_hosts": {"type": "boolean"}, "include_subdomains": {"type": "boolean"},
+"interval_secs": {"type": "integer"}, "threat_severity": {"type": "string"},
 "state": {"type": "string", "enum": ["downloading", "current", "held", "stale", "empty"]}, "problem": {"type": "string"},
 "last_attempt_by": {"type": ["string", "null"], "description": "a node id"},
 "last_attempt_at": {"type": ["string", "null"]}, "last_success_at": {"type": ["string", "null"]}, "next_attempt_at": {"type": ["string", "null"]},
@@ -40,7 +42,8 @@ const std::vector<api::Schema> schemas{
 "enforced": {"$ref": "#/components/schemas/FeedVersion"}, "held": {"$ref": "#/components/schemas/FeedVersion"}}})"},
 	{"FeedRequest", R"({"type": "object", "properties": {"url": {"type": "string"}, "headers": {"type": "array", "items": {"type": "string"}},
 "content_base64": {"type": "string", "description": "instead of url"}, "format": {"type": "string"}, "select": {"type": "array", "items": {"type": "string"}},
-"keep_reserved": {"type": "boolean"}, "use_url_hosts": {"type": "boolean"}, "interval_secs": {"type": "integer"},
+"keep_reserved": {"type": "boolean"}, "use_url_hosts": {"type": "boolean"}, "include_subdomains": {"type": "boolean"},
+"interval_secs": {"type": "integer"},
 "threat_severity": {"type": "string", "enum": ["none", "low", "medium", "high", "critical"]}}})"}};
 constexpr std::string_view refresh_schema = R"({"type": "object", "properties": {"force": {"type": "boolean"},
 "content_base64": {"type": "string", "description": "for a feed without a url"}}})";
@@ -247,17 +250,18 @@ private:
 	{
 		const auto &[feed, status, revision] = stored;
 		const std::int64_t now_ms = deps_.now_ms();
-		const char *state = status.is_downloading || status.requested_ms != 0 ? "downloading"
-				    : !status.has_entries()                           ? "empty"
-				    : !status.error.empty()                           ? "stale"
-				    : !status.hold_reason.empty()                     ? "held"
-										      : "current";
+		const char *state = status.is_downloading || status.requested_ms != 0     ? "downloading"
+				    : !status.has_entries() && status.hold_reason.empty() ? "empty"
+				    : !status.error.empty()                               ? "stale"
+				    : !status.hold_reason.empty()                         ? "held"
+											  : "current";
 		return {{"name", feed.name},
 			{"source", feed.source()},
 			{"format", feed.format.empty() ? json::value() : json::value(feed.format)},
 			{"select", json::value_from(feed.selection)},
 			{"keep_reserved", feed.keeps_reserved},
 			{"use_url_hosts", feed.uses_url_hosts},
+			{"include_subdomains", feed.includes_subdomains},
 			{"interval_secs", feed.interval_s},
 			{"threat_severity", feed.severity.empty() ? "none" : feed.severity},
 			{"state", state},
@@ -286,14 +290,15 @@ private:
 
 std::string problem_of(const Status &status)
 {
+	const std::string cause = !status.error.empty() || status.hold_reason.empty()
+					  ? status.error
+					  : "a new version awaits approval, because " + status.hold_reason;
 	if (!status.has_entries())
-		return text(status.error, status.error.empty() ? "" : "; ",
+		return text(cause, cause.empty() ? "" : "; ",
 			    "it has no entries yet, so it allows nothing and blocks nothing");
-	if (status.error.empty() && status.hold_reason.empty())
+	if (cause.empty())
 		return {};
-	return text(status.error.empty() ? "a new version awaits approval, because " + status.hold_reason
-					 : status.error,
-		    "; the version of ", format_time_s(status.succeeded_ms / 1000), " stays enforced");
+	return text(cause, "; the version of ", format_time_s(status.succeeded_ms / 1000), " stays enforced");
 }
 
 void add_feed_routes(api::Routes &routes, const RouteDependencies &deps)

@@ -17,7 +17,7 @@ namespace {
 namespace json = boost::json;
 
 constexpr std::size_t small_loss_count = 4, small_name_growth_count = 1000, id_bytes = 6;
-constexpr double small_coverage = 4096;
+constexpr double small_coverage = 4096, small_skipped_share = 0.25;
 constexpr int ipv6_site_bits = 48;
 
 bool is_of_cloud(Format format)
@@ -44,7 +44,9 @@ public:
 		      feed.skipped,
 		      feed.reserved,
 		      {},
-		      feed.warnings},
+		      feed.warnings,
+		      {},
+		      feed.ignored},
 	      uses_url_hosts_(definition.uses_url_hosts), uses_(feed.ports.size()),
 	      never_blocked_(definition.keeps_reserved || is_of_cloud(feed.format)
 				     ? std::span<const Network>()
@@ -196,6 +198,20 @@ Omissions omissions_at(const json::value &json, std::string_view key)
 	return omissions;
 }
 
+std::size_t item_count_of(const Summary &summary)
+{
+	return summary.network_count + summary.name_count + summary.skipped.count + summary.reserved.count +
+	       summary.ignored.count;
+}
+
+// A TAXII collection also has withdrawn indicators, and indicators of files.
+double skipped_share_of(const Summary &summary)
+{
+	if (summary.skipped.examples.empty() || summary.format == name_of(Format::taxii))
+		return 0;
+	return static_cast<double>(summary.skipped.count) / static_cast<double>(item_count_of(summary));
+}
+
 } // namespace
 
 json::object json_of(const Summary &summary)
@@ -210,6 +226,7 @@ json::object json_of(const Summary &summary)
 		{"ipv6_sites", static_cast<std::uint64_t>(std::ceil(summary.coverage[1]))},
 		{"skipped", json_of(summary.skipped)},
 		{"reserved", json_of(summary.reserved)},
+		{"ignored", json_of(summary.ignored)},
 		{"never_blocked", json_of(summary.exempt)},
 		{"warnings", json::value_from(summary.warnings)},
 		{"id", summary.id}};
@@ -227,7 +244,8 @@ Summary summary_of(const json::value &json)
 		omissions_at(json, "reserved"),
 		omissions_at(json, "never_blocked"),
 		value_at<std::vector<std::string>>(json, "/warnings"),
-		value_at<std::string>(json, "/id")};
+		value_at<std::string>(json, "/id"),
+		omissions_at(json, "ignored")};
 }
 
 Result<Version> read_version(std::vector<std::string> pages, const Definition &feed,
@@ -270,6 +288,11 @@ std::string reason_to_hold(const Summary &before, const Summary &next)
 {
 	const std::size_t had = before.network_count + before.name_count,
 			  has = next.network_count + next.name_count;
+	if (next.skipped.count > small_loss_count &&
+	    skipped_share_of(next) > skipped_share_of(before) + small_skipped_share)
+		return text(next.skipped.count, " of its ", item_count_of(next),
+			    " items are skipped, the first at position ",
+			    next.skipped.examples.front().position, ": ", next.skipped.examples.front().what);
 	if (had == 0)
 		return {};
 	if (2 * has < had && had - has > small_loss_count)

@@ -19,6 +19,7 @@ struct Summary {
 	Omissions skipped = {}, reserved = {}, exempt = {};
 	std::vector<std::string> warnings = {};
 	std::string id = {}; // the same for the same entries
+	Omissions ignored = {};
 };
 [[nodiscard]] boost::json::object json_of(const Summary &summary);
 [[nodiscard]] Summary summary_of(const boost::json::value &json); // Missing members keep their defaults.

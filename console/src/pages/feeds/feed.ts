@@ -25,6 +25,7 @@ export interface Version {
 	ipv4_addresses: number;
 	ipv6_sites: number;
 	skipped: Omissions;
+	ignored?: Omissions;
 	reserved: Omissions;
 	never_blocked: Omissions;
 	warnings: string[];
@@ -36,6 +37,7 @@ export interface Feed {
 	/** The scheme and host of the URL, or "upload". */
 	source: string;
 	select: string[];
+	include_subdomains: boolean;
 	keep_reserved: boolean;
 	use_url_hosts: boolean;
 	interval_secs: number;

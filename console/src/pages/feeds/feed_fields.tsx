@@ -7,7 +7,7 @@ import { base64Of } from "./feed";
 const FORMATS = {
 	"": "Recognise it",
 	...Object.fromEntries(
-		"plain hosts adguard rpz csv spamhaus abuse-ch taxii aws google azure github microsoft365"
+		"plain hosts adguard dnsmasq rpz csv json spamhaus abuse-ch taxii aws google azure github microsoft365"
 			.split(" ")
 			.map((name) => [name, name]),
 	),
@@ -26,6 +26,7 @@ export const requestOf = async (values: Values, file?: File) => ({
 		: { content_base64: await base64Of(file) }),
 	format: values.format || undefined,
 	select: linesOf(values.select),
+	include_subdomains: Boolean(values.include_subdomains),
 	keep_reserved: Boolean(values.keep_reserved),
 	use_url_hosts: Boolean(values.use_url_hosts),
 	threat_severity: values.severity || undefined,
@@ -73,6 +74,7 @@ export function FeedFields({ onFile }: { onFile(file?: File): void }) {
 				<p class="muted small">
 					A severity makes this a threat feed. By default only the names threatfox, urlhaus and spamhaus_drop have one.
 				</p>
+				<Checkbox name="include_subdomains">Include subdomains: each listed name means its whole domain</Checkbox>
 				<Checkbox name="keep_reserved">Keep private, reserved and never-blocked networks</Checkbox>
 				<Checkbox name="use_url_hosts">Let rules match the hosts of listed URLs, which may serve others too</Checkbox>
 			</div>

@@ -14,6 +14,7 @@ const propertiesOf = (feed: Feed) => ({
 	State: <Badge tone={STATE_TONES[feed.state]}>{feed.state}</Badge>,
 	Source: feed.source,
 	Selection: feed.select.join(", "),
+	Subdomains: feed.include_subdomains && "included",
 	"Reserved networks": feed.keep_reserved && "kept",
 	"Hosts of URLs": feed.use_url_hosts && "matched by rules",
 	"Used by": feed.used_by.join(", ") || "no set of the policy",

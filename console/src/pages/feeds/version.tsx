@@ -67,6 +67,7 @@ export const VersionView = ({ title, version }: { title: string; version: Versio
 			}}
 		/>
 		<Omitted title="Skipped as invalid or unsupported" omissions={version.skipped} />
+		{version.ignored && <Omitted title="Repeated or without effect" omissions={version.ignored} />}
 		<Omitted title="Private or reserved" omissions={version.reserved} />
 		<Omitted title="Never blocked" omissions={version.never_blocked} />
 		{version.entries && <Sample entries={version.entries} total={entryCount(version)} />}

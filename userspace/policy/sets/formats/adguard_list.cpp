@@ -4,6 +4,8 @@
 #include "base/syntax_fault.h"
 #include "base/text.h"
 #include "policy/sets/formats/lines.h"
+#include "policy/sets/formats/resolver_lines.h"
+#include "policy/sets/formats/value.h"
 #include "policy/hosts/hosts.h"
 #include "policy/hosts/syntax/entry.h"
 
@@ -66,6 +68,15 @@ std::optional<FilterRule> parse_filter_rule(std::string_view line)
 	return rule;
 }
 
+// Excludes the filters that would read as a wider item: `name##style`, and parts of URLs such as `.click.`.
+bool is_plain_line(std::string_view line)
+{
+	const std::string_view item = plain_item(line);
+	return words_of(line).front().find_first_of("#$^|@") == std::string_view::npos &&
+	       !item.ends_with('.') && !item.starts_with(':') &&
+	       without(item, "*.").find_first_of(".:") != std::string_view::npos && parse_value(item);
+}
+
 // `ranks` has the highest rank of each item, where that is above 0.
 bool is_overruled(const FilterRule &rule, const std::unordered_map<std::string, int> &ranks)
 {
@@ -86,29 +97,39 @@ void read_adguard(std::string_view list, Collector &collector)
 {
 	std::vector<FilterRule> rules;
 	std::unordered_set<std::string> withdrawn;
+	const TakeName take = [&](std::string_view item, bool is_exception) {
+		if (rules.size() <= entry_limit_count)
+			rules.push_back({lower(item), collector.position, is_exception});
+	};
 	for_each_line(list, collector.position, [&](std::string_view line) {
 		line = trimmed(line);
-		if (line.starts_with('!') || line.starts_with('#') || line.starts_with('['))
+		if (plain_item(line).empty() || (line.starts_with('[') && line.ends_with(']')))
 			return;
+		if (resolver_syntax_of(line))
+			return read_resolver_line(line, collector, take);
 		auto rule = parse_filter_rule(line);
+		if (!rule && is_plain_line(line))
+			return take(plain_item(line), false);
 		if (!rule)
 			return collector.skip(text(quoted(line), " does not name a whole host"));
-		if (rules.size() + withdrawn.size() == entry_limit_count)
+		if (rules.size() >= entry_limit_count)
 			return collector.refuse(text("it has more than ", entry_limit_count, " rules"));
 		rule->position = collector.position;
 		if (rule->is_withdrawal)
 			withdrawn.insert(rule->identity());
-		else
-			rules.push_back(std::move(*rule));
+		rules.push_back(std::move(*rule));
 	});
-	std::erase_if(rules, [&](const FilterRule &rule) { return withdrawn.contains(rule.identity()); });
 	std::unordered_map<std::string, int> ranks;
 	for (const FilterRule &rule : rules)
-		if (rule.rank() > 0)
+		if (rule.rank() > 0 && !withdrawn.contains(rule.identity()))
 			ranks[rule.item] = std::max(ranks[rule.item], rule.rank());
 	for (const FilterRule &rule : rules) {
 		collector.position = rule.position;
-		if (!is_overruled(rule, ranks))
+		if (withdrawn.contains(rule.identity()))
+			collector.ignore(text("$badfilter disables ", quoted(rule.item)));
+		else if (is_overruled(rule, ranks))
+			collector.ignore(text("another rule overrules ", quoted(rule.item)));
+		else
 			collector.add(rule.item, {.is_exception = rule.is_exception});
 	}
 }

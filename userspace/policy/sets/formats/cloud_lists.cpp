@@ -33,10 +33,17 @@ void read_sync_token(const Json &document, std::uint64_t units_per_s, Collector 
 // GitHub's document also has lists of keys.
 void read_github_list(std::string_view service, const Json &list, Collector &collector)
 {
-	if (items_of(list).empty() || !parse_value(string_of(items_of(list)[0])))
+	if (list.is_object())
+		for (const auto &member : list.get_object())
+			read_github_list(
+				text(service, service.empty() ? "" : ".", std::string_view(member.key())),
+				member.value(), collector);
+	if (std::ranges::none_of(items_of(list),
+				 [](const Json &item) { return parse_value(string_of(item)).has_value(); }))
 		return;
 	collector.position++;
-	if (!collector.selection.matches({{"service", service}}))
+	const std::string_view outer = service.substr(0, service.find('.', service.find('.') + 1));
+	if (!collector.selection.matches({{"service", service}, {"service", outer}}))
 		return;
 	if (service.starts_with("actions") || service == "codespaces" || service == "pages")
 		warn_of_customers(text("the service ", service.substr(0, service.find('_'))), collector);
@@ -104,12 +111,7 @@ void read_azure(const Json &document, Collector &collector)
 
 void read_github(const Json &document, Collector &collector)
 {
-	for (const auto &[prefix, lists] :
-	     {std::pair{"", &document}, {"domains.", &field(document, "domains")}})
-		if (lists->is_object())
-			for (const auto &member : lists->get_object())
-				read_github_list(text(prefix, std::string_view(member.key())), member.value(),
-						 collector);
+	read_github_list("", document, collector);
 }
 
 void read_microsoft365(const Json &document, Collector &collector)

@@ -2,8 +2,10 @@
 #include "policy/sets/formats/collector.h"
 
 #include "base/address.h"
+#include "base/syntax_fault.h"
 #include "base/text.h"
 #include "base/networks.h"
+#include "policy/hosts/hosts.h"
 #include "policy/sets/formats/value.h"
 
 #include <algorithm>
@@ -50,6 +52,46 @@ bool comes_before(const Entry &left, const Entry &right)
 	       std::tie(right.ports, left.is_exception, right.is_from_url, left.expires_s, right.position);
 }
 
+// Threat feeds list the digests of files among their hosts.
+bool is_digest(std::string_view item)
+{
+	constexpr std::size_t md5_digits = 32;
+	return item.size() >= md5_digits &&
+	       item.find_first_not_of("0123456789abcdefABCDEF") == std::string_view::npos;
+}
+
+// Returns the domain of `name` or `*.name`, and nothing for another form.
+std::string_view ambiguous_domain(std::string_view name)
+{
+	name.remove_prefix(name.starts_with("*.") ? 2 : 0);
+	return name.starts_with('.') || name.find('*') != std::string_view::npos ? "" : name;
+}
+
+// A list that has `.name`, or a name together with its parent, distinguishes the forms itself.
+std::string subdomain_question(std::span<const Entry> sorted)
+{
+	std::string_view example;
+	for (const Entry &entry : sorted) {
+		const std::string *name = std::get_if<std::string>(&entry.target);
+		if (!name || entry.is_from_url)
+			continue;
+		if (ambiguous_domain(*name).empty() ||
+		    std::ranges::binary_search(sorted, Entry{std::string(hosts::parent_of(*name))},
+					       [](const Entry &left, const Entry &right) {
+						       return std::is_lt(compare_targets(left, right));
+					       }))
+			return {};
+		if (example.empty())
+			example = *name;
+	}
+	if (example.empty())
+		return {};
+	return text(example, " does not match ", example.starts_with('*') ? "" : "www.",
+		    ambiguous_domain(example),
+		    ". Does the publisher mean whole domains? Then use --include-subdomains "
+		    "(include_subdomains)");
+}
+
 } // namespace
 
 Ports tcp_and_udp(std::uint16_t port)
@@ -69,7 +111,11 @@ void Collector::add(std::string_view item, const Traits &traits)
 		return;
 	auto value = parse_value(item);
 	if (!value)
-		return skip(value.error().what);
+		return is_digest(item) ? ignore(text(quoted(item), " is the digest of a file"))
+				       : skip(value.error().what);
+	if (const std::string_view domain = ambiguous_domain(value->name);
+	    options.includes_subdomains && !domain.empty() && !value->is_from_url && !traits.is_exception)
+		value->name = text('.', domain);
 	valid_count_++;
 	const auto [index, is_new] =
 		port_indexes_.try_emplace(value->port != 0 ? tcp_and_udp(value->port) : traits.ports,
@@ -120,6 +166,11 @@ void Collector::skip(std::string why)
 	note(feed_.skipped, std::move(why));
 }
 
+void Collector::ignore(std::string why)
+{
+	note(feed_.ignored, std::move(why));
+}
+
 void Collector::warn(std::string what)
 {
 	if (feed_.warnings.size() < example_limit_count && std::ranges::count(feed_.warnings, what) == 0)
@@ -150,6 +201,23 @@ std::string Collector::implausibility(Format format) const
 		       : "it has no entries";
 }
 
+void Collector::remove_repetitions()
+{
+	std::ranges::stable_sort(feed_.entries,
+				 comes_before); // Numbered names drive sort() into its heapsort.
+	const auto is_same = [](const Entry &left, const Entry &right) {
+		return left.target == right.target && left.ports == right.ports;
+	};
+	for (std::size_t index = 1; index < feed_.entries.size(); index++)
+		if (const Entry &previous = feed_.entries[index - 1];
+		    is_same(previous, feed_.entries[index])) {
+			position = feed_.entries[index].position;
+			ignore(text("the same entry is at position ", previous.position));
+		}
+	const auto repeated = std::ranges::unique(feed_.entries, is_same);
+	feed_.entries.erase(repeated.begin(), repeated.end());
+}
+
 Result<Feed> Collector::finish(Format format) &&
 {
 	if (const auto selected = selection.check(); !selected)
@@ -157,12 +225,10 @@ Result<Feed> Collector::finish(Format format) &&
 	refuse(implausibility(format));
 	if (has_refused())
 		return fail(ErrorKind::invalid_argument, refusal_);
-	std::ranges::stable_sort(feed_.entries,
-				 comes_before); // Numbered names drive sort() into its heapsort.
-	const auto repeated = std::ranges::unique(feed_.entries, [](const Entry &left, const Entry &right) {
-		return left.target == right.target && left.ports == right.ports;
-	});
-	feed_.entries.erase(repeated.begin(), repeated.end());
+	remove_repetitions();
+	if (format == Format::plain)
+		if (std::string question = subdomain_question(feed_.entries); !question.empty())
+			warn(std::move(question));
 	feed_.format = format;
 	feed_.published_s = published_s;
 	return std::move(feed_);

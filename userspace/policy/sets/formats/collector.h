@@ -30,6 +30,7 @@ public:
 	// An item that parse_value() refuses is skipped.
 	void add(std::string_view item, const Traits &traits = {});
 	void skip(std::string why);
+	void ignore(std::string why); // The list loses nothing by it.
 	void warn(std::string what);
 	// Makes finish() fail. The first reason is kept.
 	void refuse(std::string why);
@@ -47,6 +48,7 @@ public:
 private:
 	void add_network(const Network &network, Entry entry);
 	void keep(Entry entry);
+	void remove_repetitions();
 	void note(Omissions &omissions, std::string what) const;
 	[[nodiscard]] std::string implausibility(Format format) const;
 

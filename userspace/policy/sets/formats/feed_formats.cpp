@@ -6,6 +6,7 @@
 #include "policy/sets/formats/csv_rows.h"
 #include "policy/sets/formats/lines.h"
 #include "policy/sets/formats/readers.h"
+#include "policy/sets/formats/resolver_lines.h"
 #include "policy/sets/formats/value.h"
 #include "policy/sets/formats/unpack.h"
 
@@ -15,8 +16,7 @@ namespace neuwerk::feeds {
 
 namespace {
 
-constexpr std::size_t sample_limit_lines = 200, sample_limit_bytes = 4096;           // of one line
-constexpr std::string_view sink_addresses[] = {"0.0.0.0", "127.0.0.1", "::", "::1"}; // in a hosts file
+constexpr std::size_t sample_limit_lines = 200, sample_limit_bytes = 4096; // of one line
 
 tl::unexpected<Error> refuse_feed(std::string why)
 {
@@ -48,8 +48,8 @@ std::optional<Format> format_of_line(std::string_view line)
 		return Format::adguard;
 	if (words[0] == "acl" || parse_value(item))
 		return Format::plain;
-	if (words.size() > 1 && std::ranges::count(sink_addresses, words[0]) != 0)
-		return Format::hosts;
+	if (const auto syntax = resolver_syntax_of(line))
+		return syntax;
 	if (words[0] == "$ttl" || words[0] == "$origin" ||
 	    std::ranges::count(words, "cname") + std::ranges::count(words, "soa") != 0)
 		return Format::rpz;
@@ -73,9 +73,13 @@ std::optional<Format> recognise_text(std::string_view page)
 			votes[*format]++;
 			count++;
 		}
-	if (votes.contains(Format::adguard)) // Its syntax includes plain hostnames.
-		return Format::adguard;
-	return std::ranges::max_element(votes, {}, [](const auto &vote) { return vote.second; })->first;
+	const Format most =
+		std::ranges::max_element(votes, {}, [](const auto &vote) { return vote.second; })->first;
+	const bool has_filters = most != Format::csv && most != Format::rpz &&
+				 (start.find("\n||") != std::string_view::npos ||
+				  start.find("\n@@") != std::string_view::npos);
+	// That reader also takes the lines of plain lists, hosts files and dnsmasq.
+	return has_filters || votes.contains(Format::adguard) ? Format::adguard : most;
 }
 
 } // namespace
@@ -83,8 +87,9 @@ std::optional<Format> recognise_text(std::string_view page)
 Result<Feed> read_feed(std::span<const std::string_view> pages, const ReadOptions &options)
 {
 	static const std::map<Format, void (*)(std::string_view, Collector &)> line_readers{
-		{Format::plain, read_plain}, {Format::hosts, read_hosts}, {Format::adguard, read_adguard},
-		{Format::rpz, read_rpz},     {Format::csv, read_csv},     {Format::spamhaus, read_spamhaus}};
+		{Format::plain, read_plain},  {Format::hosts, read_hosts}, {Format::adguard, read_adguard},
+		{Format::rpz, read_rpz},      {Format::csv, read_csv},     {Format::spamhaus, read_spamhaus},
+		{Format::dnsmasq, read_plain}};
 	auto selection = Selection::parse(options.selection);
 	if (!selection)
 		return tl::unexpected(selection.error());
@@ -109,11 +114,13 @@ Result<Feed> read_feed(std::span<const std::string_view> pages, const ReadOption
 	if (texts.empty())
 		return refuse_feed("it is empty");
 	Collector collector(options, std::move(*selection));
-	std::optional<Format> format = options.format ? options.format : recognise_text(texts.front());
+	std::optional<Format> format = options.format;
+	if (!format)
+		format = collector.selection.has("field") ? Format::json : recognise_text(texts.front());
 	if (format && line_readers.contains(*format))
 		line_readers.at (*format)(texts.front(), collector);
 	else
-		format = read_json(texts, collector);
+		format = read_json(texts, format, collector);
 	if (texts.size() > 1 && format != Format::taxii)
 		collector.refuse("only a TAXII collection has several pages");
 	return std::move(collector).finish(*format);

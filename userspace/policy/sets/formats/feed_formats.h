@@ -31,11 +31,13 @@ enum class Format {
 	google,
 	azure,
 	github,
-	microsoft365
+	microsoft365,
+	dnsmasq,
+	json
 };
-inline constexpr std::array<std::string_view, 13> format_names{
-	"plain", "hosts", "adguard", "rpz",   "csv",    "spamhaus",    "abuse-ch",
-	"taxii", "aws",   "google",  "azure", "github", "microsoft365"};
+inline constexpr std::array<std::string_view, 15> format_names{
+	"plain", "hosts",  "adguard", "rpz",    "csv",          "spamhaus", "abuse-ch", "taxii",
+	"aws",   "google", "azure",   "github", "microsoft365", "dnsmasq",  "json"};
 
 [[nodiscard]] constexpr std::string_view name_of(Format format)
 {
@@ -77,6 +79,7 @@ struct Feed {
 	std::vector<Ports> ports{1};
 	Omissions skipped;  // invalid or unsupported
 	Omissions reserved; // private, loopback, multicast and similar networks
+	Omissions ignored;  // repeated, overruled, or not meant as a destination
 	std::vector<std::string> warnings;
 	std::optional<std::int64_t> published_s;
 };
@@ -86,6 +89,7 @@ struct ReadOptions {
 	std::vector<std::string> selection = {}; // KEY=VALUE. Every key must have one of its values.
 	bool keeps_reserved = false;
 	std::int64_t now_s = 0;
+	bool includes_subdomains = false; // `name` and `*.name` both mean `.name`.
 };
 
 // Only TAXII has more than one page. Fails with invalid_argument if the pages are no whole and plausible

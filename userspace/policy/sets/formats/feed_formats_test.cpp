@@ -261,3 +261,81 @@ TEST_CASE("a reply that is no list is refused with its cause")
 	check_refusal("\x1f\x8b\x08", "damaged");
 	CHECK(summary_of(std::string(feed_limit_bytes + 1, '\n')) == "it is larger than 64 MiB");
 }
+
+// folbricht/routedns#515, hagezi/dns-blocklists#5646
+TEST_CASE("bare names and wildcards mean whole domains on request, and cause a question otherwise")
+{
+	constexpr std::string_view list = "*.a.example\nb.example\nhttp://c.example/x\n";
+	CHECK(summary(read_page(list, {.includes_subdomains = true})) ==
+	      "plain: .a.example .b.example ~c.example");
+	CHECK(read_page(list, {.includes_subdomains = true}).value().warnings.empty());
+	CHECK(summary_of(list) == "plain: *.a.example b.example ~c.example");
+	CHECK(read_page(list).value().warnings.at(0).starts_with("*.a.example does not match a.example."));
+	for (const char *clear : {"a.example\nwww.a.example\n", ".a.example\nb.example\n", "192.0.2.1\n"})
+		CHECK(read_page(clear).value().warnings.empty());
+}
+
+// hagezi/dns-blocklists#9017, notracking/hosts-blocklists#559
+TEST_CASE("dnsmasq names whole domains, and a forwarder is no entry")
+{
+	CHECK(summary_of("local=/a.example/\naddress=/b.example/c.example/#\nserver=/d.example/ # ads\n"
+			 "server=/ok.a.example/#\nserver=/e.example/192.0.2.53\naddress=/#/\naddress=/"
+			 "*.f.example/::\nlocal=/\n") ==
+	      "dnsmasq: *.f.example .a.example .b.example .c.example .d.example !.ok.a.example skip@5 skip@6 "
+	      "skip@8");
+}
+
+TEST_CASE("syntaxes may be mixed in any order, and no filter is widened")
+{
+	const std::string lines[] = {"a.example # remark\n", "0.0.0.0 b.example\n", "local=/c.example/\n",
+				     "192.0.2.0/24\n"};
+	for (const std::string &most : lines) {
+		std::string list;
+		for (int count = 0; count < 300; count++)
+			list += most;
+		list += text(lines[0], lines[1], lines[2], lines[3]);
+		CHECK(summary_of(list).ends_with(": 192.0.2.0/24 .c.example a.example b.example"));
+		CHECK(summary_of(list + "||d.example^\n@@||b.example^\ne.example##.ad\n.click.\n*.zip\n") ==
+		      "adguard: 192.0.2.0/24 !.b.example .c.example .d.example a.example skip@307 skip@308 "
+		      "skip@309");
+	}
+}
+
+TEST_CASE("any JSON is read with a selector, and its field is not guessed")
+{
+	const auto read = [](std::string_view page, std::vector<std::string> selection = {}) {
+		return summary(read_page(page, {Format::json, std::move(selection)}));
+	};
+	constexpr std::string_view fastly =
+		R"({"addresses":["192.0.2.0/24"],"ipv6_addresses":["2001:db8::/32"]})";
+	CHECK(read(fastly) == "json: 192.0.2.0/24 2001:db8::/32");
+	check_refusal(fastly, "the format json");
+	constexpr std::string_view oracle = R"({"last_updated_timestamp":"2026-01-01T00:00:00.1","regions":[
+		{"cidrs":[{"cidr":"192.0.2.0/25","tags":["OCI"]},{"cidr":"192.0.2.128/25","tags":["OSN","STORE"]}],"region":"a"},
+		{"region":"b","cidrs":[{"cidr":"198.51.100.0/24","tags":["STORE"]}]}]})";
+	CHECK(read(oracle, {"region=a", "tags=store"}) == "json: 192.0.2.128/25");
+	CHECK(read(oracle, {"zone=a"}).find("region, tags") != std::string::npos);
+	constexpr std::string_view zscaler = R"({"cloud.example":{"continent : A":{
+		"city : B":[{"range":"192.0.2.0/24","vpn":"b.example","gre":"192.0.2.9","latitude":"52"}],
+		"city : C":[{"range":"198.51.100.0/24","vpn":"","gre":""}]}}})";
+	CHECK(read(zscaler).starts_with("the fields 'gre', 'range', 'vpn' have entries"));
+	CHECK(summary_of(zscaler, {"field=range", "under=city : C"}) == "json: 198.51.100.0/24");
+	CHECK(summary_of(zscaler, {"field=vpn"}) == "json: b.example");
+	CHECK(read(R"({"error":"quota","client":"192.0.2.1"})").starts_with("none of its arrays"));
+	CHECK(summary_of(R"({"verifiable_password_authentication":false,"domains":{"website":["c.example"],
+		"actions_inbound":{"full_domains":["a.example"],"wildcard_domains":["*.b.example"]}}})",
+			 {"service=domains.actions_inbound"}) == "github: *.b.example a.example");
+}
+
+TEST_CASE("the type of a destination does not narrow a STIX pattern")
+{
+	const std::string type = "network-traffic:dst_ref.type = 'ipv4-addr'",
+			  value = "network-traffic:dst_ref.value = ";
+	CHECK(summary_of(text(R"({"objects":[)",
+			      indicator(1, text('[', type, " AND ", value, "'192.0.2.1']")), ',',
+			      indicator(2, text('[', value, "'192.0.2.2' AND ", type, ']')), ',',
+			      indicator(3, text('[', type, " OR ", value, "'192.0.2.3']")), ',',
+			      indicator(4, text('[', type, " AND ", value,
+						"'192.0.2.4' AND url:value = 'http://a.example']")),
+			      "]}")) == "taxii: 192.0.2.1/32 192.0.2.2/32 skip@3 skip@4");
+}

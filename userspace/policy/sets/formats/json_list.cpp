@@ -86,7 +86,9 @@ void read_spamhaus(std::string_view list, Collector &collector)
 		if (const std::int64_t *time_s = field(record, "timestamp").if_int64();
 		    time_s && *time_s > 0 && *time_s <= UINT32_MAX)
 			collector.published_s = *time_s;
-		if (error || is_whole)
+		if (error)
+			return collector.skip("the line is not valid JSON");
+		if (is_whole)
 			return;
 		record_count++;
 		collector.add(text_field(record, "cidr"));
@@ -96,7 +98,7 @@ void read_spamhaus(std::string_view list, Collector &collector)
 				 "off or damaged");
 }
 
-Format read_json(std::span<const std::string_view> pages, Collector &collector)
+Format read_json(std::span<const std::string_view> pages, std::optional<Format> format, Collector &collector)
 {
 	boost::json::monotonic_resource memory;
 	std::vector<Json> documents;
@@ -111,17 +113,18 @@ Format read_json(std::span<const std::string_view> pages, Collector &collector)
 					 json_fault(page, offset, error.message()));
 	}
 	const Json &first = documents.front();
-	const std::optional<Format> format =
-		collector.options.format ? collector.options.format : recognise_json(first);
+	if (!format)
+		format = recognise_json(first);
 	if (!format)
 		collector.refuse(text("it is JSON, but not a list in a known format: ",
-				      quoted(trimmed(pages.front()))));
+				      quoted(trimmed(pages.front())), "; the format json reads any shape"));
 	if (!format || collector.has_refused())
 		return Format::plain;
 	static const std::map<Format, void (*)(const Json &, Collector &)> readers{
 		{Format::abuse_ch, read_abuse_ch}, {Format::aws, read_aws},
 		{Format::google, read_google},     {Format::azure, read_azure},
-		{Format::github, read_github},     {Format::microsoft365, read_microsoft365}};
+		{Format::github, read_github},     {Format::microsoft365, read_microsoft365},
+		{Format::json, read_any_json}};
 	if (format == Format::taxii)
 		read_taxii(documents, collector);
 	else

@@ -38,6 +38,7 @@ void read_azure(const Json &document, Collector &collector);
 void read_github(const Json &document, Collector &collector);
 void read_microsoft365(const Json &document, Collector &collector);
 void read_abuse_ch(const Json &document, Collector &collector);
+void read_any_json(const Json &document, Collector &collector);
 void read_taxii(std::span<const Json> pages, Collector &collector);
 
 } // namespace neuwerk::feeds

@@ -1,19 +1,23 @@
 // Reads lists with one item on each line, Squid's ACLs, and hosts files.
 #include "policy/sets/formats/readers.h"
 
-#include "base/address.h"
 #include "base/syntax_fault.h"
 #include "base/text.h"
 #include "policy/sets/formats/lines.h"
+#include "policy/sets/formats/resolver_lines.h"
 
 namespace neuwerk::feeds {
 
 namespace {
 
 constexpr std::string_view squid_types[] = {"src", "dst", "srcdomain", "dstdomain", "ssl::server_name"};
-// Every hosts file has these and the names without a dot, for the host itself.
-constexpr std::string_view own_names[] = {"localhost.localdomain", "localhost4.localdomain4",
-					  "localhost6.localdomain6", "0.0.0.0"};
+
+void add_resolver_line(std::string_view line, Collector &collector)
+{
+	read_resolver_line(line, collector, [&](std::string_view name, bool is_exception) {
+		collector.add(name, {.is_exception = is_exception});
+	});
+}
 
 // `words` are: acl NAME TYPE [OPTION…] VALUE…
 void read_squid_acl(std::span<const std::string_view> words, std::set<std::string_view> &names,
@@ -56,7 +60,11 @@ void read_plain(std::string_view list, Collector &collector)
 		const auto words = words_of(is_squid_conf ? item : "");
 		if (words.size() > 3 && words[0] == "acl")
 			read_squid_acl(words, acl_names, collector);
-		else if (!item.empty() && words.size() < 2) // The other directives of Squid are no items.
+		else if (resolver_syntax_of(line))
+			add_resolver_line(line, collector);
+		else if (words.size() > 1)
+			collector.ignore(text(quoted(words[0]), " is another directive of Squid"));
+		else if (!item.empty())
 			collector.add(item);
 	});
 	if (acl_names.size() > 1 && !collector.selection.has("acl"))
@@ -67,18 +75,13 @@ void read_plain(std::string_view list, Collector &collector)
 void read_hosts(std::string_view list, Collector &collector)
 {
 	for_each_line(list, collector.position, [&](std::string_view line) {
-		const auto words = words_of(plain_item(line));
-		if (words.empty())
+		const std::string_view item = plain_item(line);
+		if (item.empty())
 			return;
-		if (words.size() == 1 || !parse_address(words[0].substr(0, words[0].find('%'))))
-			return collector.skip(
-				text(quoted(trimmed(line)), " is not an address followed by hostnames"));
-		for (const std::string_view name : std::span(words).subspan(1))
-			if (parse_address(name) && name != "0.0.0.0")
-				collector.skip(text(quoted(name), " is not a hostname"));
-			else if (name.find('.') != std::string_view::npos &&
-				 std::ranges::count(own_names, lower(name)) == 0)
-				collector.add(name);
+		if (collector.options.format || item.find_first_of(" \t=") != std::string_view::npos)
+			add_resolver_line(line, collector);
+		else
+			collector.add(item);
 	});
 }
 

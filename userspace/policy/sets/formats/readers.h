@@ -15,6 +15,6 @@ void read_rpz(std::string_view list, Collector &collector);
 void read_csv(std::string_view list, Collector &collector);
 void read_spamhaus(std::string_view list, Collector &collector);
 // Reads the other formats. Returns the one that it was given or has recognised.
-Format read_json(std::span<const std::string_view> pages, Collector &collector);
+Format read_json(std::span<const std::string_view> pages, std::optional<Format> format, Collector &collector);
 
 } // namespace neuwerk::feeds

@@ -29,7 +29,7 @@ Result<Selection> Selection::parse(std::span<const std::string> terms)
 	return selection;
 }
 
-bool Selection::matches(std::initializer_list<Attribute> attributes)
+bool Selection::matches(std::span<const Attribute> attributes)
 {
 	std::set<std::string_view> matched_keys;
 	for (const auto &[key, value] : attributes) {
@@ -62,7 +62,7 @@ Result<> Selection::check() const
 	};
 	std::string keys;
 	for (const auto &[key, values] : offered_)
-		keys += text(keys.empty() ? "" : ", ", key);
+		keys += text(keys.empty() ? "" : ", ", printable(key));
 	for (const auto &[key, values] : unmatched_) {
 		if (!offered_.contains(key))
 			return refuse(text("cannot select by ", quoted(key), ": this list has ",

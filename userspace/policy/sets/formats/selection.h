@@ -16,7 +16,11 @@ public:
 
 	using Attribute = std::pair<std::string_view, std::string_view>; // a key in lower case, and a value
 	// Letter case does not matter. The call also notes the attributes for check().
-	[[nodiscard]] bool matches(std::initializer_list<Attribute> attributes);
+	[[nodiscard]] bool matches(std::span<const Attribute> attributes);
+	[[nodiscard]] bool matches(std::initializer_list<Attribute> attributes)
+	{
+		return matches(std::span(attributes));
+	}
 	[[nodiscard]] bool has(const std::string &key) const
 	{
 		return wanted_.contains(key);

@@ -16,28 +16,57 @@ namespace {
 constexpr std::string_view host_properties[] = {"ipv4-addr:value", "ipv6-addr:value", "domain-name:value",
 						"url:value", "network-traffic:dst_ref.value"};
 
-// Returns the values of a pattern that consists of equalities and OR. Any other operator narrows the
-// pattern, so the result is empty.
-std::vector<std::string_view> values_in_pattern(std::string_view pattern)
+struct Equality {
+	std::string_view join, property, value; // `join` is the operator before it.
+};
+
+// Returns nothing if the pattern has another comparison, or a qualifier.
+std::vector<Equality> equalities_of(std::string_view pattern)
 {
-	std::vector<std::string_view> values;
+	std::vector<Equality> equalities;
 	constexpr std::string_view punctuation = " \t\r\n[]()=";
 	for (bool is_first = true;; is_first = false) {
 		const std::size_t open = pattern.find('\'');
 		const std::string_view before = pattern.substr(0, open);
 		const auto words = words_of(before, punctuation);
 		if (open == std::string_view::npos)
-			return words.empty() ? values : std::vector<std::string_view>();
+			return words.empty() ? equalities : std::vector<Equality>();
 		std::size_t close = open + 1;
 		while (close < pattern.size() && pattern[close] != '\'')
 			close += pattern[close] == '\\' ? 2 : 1;
 		if (close >= pattern.size() || !trimmed(before).ends_with('=') ||
-		    words.size() != (is_first ? 1U : 2U) || (!is_first && words[0] != "OR") ||
-		    std::ranges::count(host_properties, words.back()) == 0)
+		    words.size() != (is_first ? 1U : 2U))
 			return {};
-		values.push_back(pattern.substr(open + 1, close - open - 1));
+		equalities.push_back({is_first ? "OR" : words[0], words.back(),
+				      pattern.substr(open + 1, close - open - 1)});
 		pattern.remove_prefix(close + 1);
 	}
+}
+
+// Any operator but OR narrows the pattern, so the result is empty. The type of a destination does not.
+std::vector<std::string_view> values_in_pattern(std::string_view pattern)
+{
+	constexpr std::string_view type = "network-traffic:dst_ref.type",
+				   typed = "network-traffic:dst_ref.value";
+	const std::vector<Equality> all = equalities_of(pattern);
+	std::vector<std::string_view> values;
+	for (std::size_t index = 0; index < all.size(); index++) {
+		const auto is_pair = [&](std::string_view first, std::string_view second) {
+			return index + 1 < all.size() && all[index].property == first &&
+			       all[index + 1].join == "AND" && all[index + 1].property == second;
+		};
+		if (all[index].join != "OR")
+			return {};
+		if (is_pair(type, typed))
+			values.push_back(all[++index].value);
+		else if (is_pair(typed, type))
+			values.push_back(all[index++].value);
+		else if (std::ranges::count(host_properties, all[index].property) != 0)
+			values.push_back(all[index].value);
+		else
+			return {};
+	}
+	return values;
 }
 
 std::int64_t time_field_ms(const Json &object, std::string_view key, std::int64_t otherwise)
@@ -115,10 +144,11 @@ void read_taxii(std::span<const Json> pages, Collector &collector)
 		for (const Json &object : items_of(field(page, "objects"))) {
 			collector.position++;
 			const std::string_view id = text_field(object, "id");
-			if (text_field(object, "type") != "indicator" ||
-			    (!id.empty() && latest[id] != &object))
-				continue;
-			if (read_indicator(object, collector))
+			if (text_field(object, "type") != "indicator")
+				collector.ignore(text(quoted(id), " is not an indicator"));
+			else if (!id.empty() && latest[id] != &object)
+				collector.ignore(text(quoted(id), " has a later version"));
+			else if (read_indicator(object, collector))
 				has_entries = true;
 			else if (!values_of(object).empty())
 				withdrawn = &object;
