@@ -33,6 +33,7 @@ Result<> suggest_policy(const Session &session)
 {
 	Query query(policy_path + "/suggestions");
 	query.add("denied", session.words.has("--denied") ? "true" : "");
+	query.add("wildcards", session.words.has("--wildcards") ? "true" : "");
 	for (const std::string &rule : session.words.all("--only"))
 		query.add("only", rule);
 	return ask_about_rules(session, query).map([&](const Json &answer) {
@@ -95,6 +96,8 @@ std::vector<Command> policy_suggest_commands()
 			     group,
 			     {.name = "--denied",
 			      .help = "Include traffic that a default denied or a deny rule audited"},
+			     {.name = "--wildcards",
+			      .help = "Replace five or more names of one domain by a wildcard"},
 			     {.name = "--only",
 			      .value = "GROUP/RULE",
 			      .help = "Keep only this suggested rule (repeatable)",

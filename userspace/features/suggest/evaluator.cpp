@@ -74,8 +74,24 @@ bool Evaluator::resolves_every_name(const Address &client) const
 	return !verdict.denies && !verdict.is_by_name && rule && rule->match != model::Match();
 }
 
+model::Decider Evaluator::as_written(model::Decider decider) const
+{
+	const std::size_t group = model::index_of_group(decider.group);
+	if (group >= policy.source_groups.size() || !compiled.resolved())
+		return decider;
+	const std::vector<model::Rule> &parts = compiled.effective(policy).source_groups[group].rules;
+	const auto written = std::span(parts).first(policy.source_groups[group].rules.size());
+	if (decider.rule >= written.size() && decider.rule < parts.size())
+		if (const auto first =
+			    std::ranges::find(written, parts[decider.rule].priority, &model::Rule::priority);
+		    first != written.end())
+			decider.rule = static_cast<std::uint32_t>(first - written.begin());
+	return decider;
+}
+
 const model::Rule *Evaluator::rule_at(model::Decider decider) const
 {
+	decider = as_written(decider);
 	const std::size_t group = model::index_of_group(decider.group);
 	if (group >= policy.source_groups.size() || decider.rule >= policy.source_groups[group].rules.size())
 		return nullptr;

@@ -81,7 +81,7 @@ public:
 				add_query(finding, query);
 		});
 		for (const auto &[finding, connection] : threats)
-			skip(*finding, connection, "a threat feed lists it");
+			skip(*finding, connection, threat_reason);
 		plan_rules(current_, connections_, options_, plan_);
 		return std::move(plan_);
 	}

@@ -46,7 +46,7 @@ Place place_before(const Evaluator &current, model::Decider decider, const Addre
 {
 	const auto &groups = current.policy.source_groups;
 	const auto is_clients_own = [&](std::size_t index) {
-		return groups[index].sources.prefixes == std::vector<Network>{{client, client.bit_count()}};
+		return groups[index].sources == model::Sources{{{client, client.bit_count()}}, {}};
 	};
 	std::size_t group = model::index_of_group(decider.group);
 	if (group >= groups.size())
@@ -83,11 +83,11 @@ Placement place_rule(const Evaluator &current, const Connection &connection, con
 {
 	const Address &client = connection.packet.source;
 	const nw_decision decision = current.decide(connection);
-	std::vector deciders{model::Decider::of(decision)};
+	std::vector deciders{current.as_written(model::Decider::of(decision))};
 	if (!connection.hostname.empty())
 		if (const auto name = current.name_rules.evaluate(client, connection.hostname);
 		    name.denies && name.is_by_name)
-			deciders.push_back({name.group, name.rule});
+			deciders.push_back(current.as_written({name.group, name.rule}));
 	const model::Decider first = std::ranges::min(
 		deciders, {}, [&](model::Decider each) { return evaluation_rank(current, each); });
 	Placement placement{place_before(current, first, client, options.is_for_client), "",

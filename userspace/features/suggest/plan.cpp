@@ -10,6 +10,8 @@
 #include "policy/hosts/syntax/entry.h"
 #include "path/packet.h"
 #include "features/suggest/placement.h"
+#include "features/suggest/threat_checks.h"
+#include "features/suggest/wildcards.h"
 
 namespace neuwerk::suggest {
 
@@ -62,13 +64,19 @@ ByDestination by_destination(const Evaluator &current, const std::vector<Connect
 			     const Options &options, Plan &plan)
 {
 	ByDestination found;
+	std::map<Place, std::string> bypassed;
 	for (Connection connection : connections) {
 		if (current.allows(connection))
 			continue;
-		const bool loses_name = must_use_address(current, connection);
+		const bool is_listed = is_threat(current, connection);
+		const bool loses_name = !is_listed && must_use_address(current, connection);
 		if (loses_name)
 			connection.hostname.clear();
-		const Placement placement = place_rule(current, connection, options);
+		Placement placement = place_rule(current, connection, options);
+		if (!bypassed.contains(placement.place))
+			bypassed[placement.place] = bypassed_threat_check(current, placement.place);
+		if (is_listed || placement.obstacle.empty())
+			placement.obstacle = is_listed ? threat_reason : bypassed[placement.place];
 		const std::string group = group_id_at(current, placement.place);
 		if (!options.group.empty() && group != options.group)
 			continue;
@@ -185,6 +193,7 @@ void plan_rules(const Evaluator &current, const std::vector<Connection> &connect
 		std::ranges::stable_sort(plan.rules, std::greater(), &NewRule::count);
 		plan.rules.resize(rule_limit_count);
 	}
+	offer_wildcards(current, options, plan);
 	// A rule for an address would take the hits of a later rule for one of its names.
 	std::ranges::stable_sort(plan.rules, {}, [](const NewRule &rule) {
 		return std::pair(rule.place, rule.connections.front().hostname.empty());

@@ -10,7 +10,9 @@ namespace neuwerk::suggest {
 
 inline constexpr std::size_t rule_limit_count = 1000; // of one plan; the busiest rules stay
 inline constexpr std::size_t port_limit_count = 16;   // More ports of one destination look like a scan.
-inline constexpr std::uint16_t assumed_port = 443;    // for a name of which only a denied query is known
+inline constexpr std::size_t wildcard_sibling_count = 5;
+inline constexpr const char *threat_reason = "a threat feed lists it: see `neuwerkctl threat list`";
+inline constexpr std::uint16_t assumed_port = 443; // for a name of which only a denied query is known
 inline constexpr std::uint16_t assumed_source_port = 49152; // as in a policy test
 inline constexpr std::array<std::uint16_t, 2> web_ports{443, 80};
 
@@ -35,6 +37,7 @@ struct Connection {
 struct Evaluator {
 	model::Policy policy;
 	policy::CompiledPolicy compiled;
+	policy::SetBindings lists = {}; // all feeds, also if the policy uses none
 	names::NameRules name_rules{policy, compiled};
 
 	[[nodiscard]] nw_decision decide(const Connection &connection) const; // the packet alone
@@ -44,6 +47,8 @@ struct Evaluator {
 	// Returns whether the client resolves every name only because none of its groups allows by name.
 	[[nodiscard]] bool resolves_every_name(const Address &client) const;
 	[[nodiscard]] const model::Rule *rule_at(model::Decider decider) const; // null for a default
+	// Maps a further part of a rule with sets to the rule in the document.
+	[[nodiscard]] model::Decider as_written(model::Decider decider) const;
 };
 
 // Indices follow the document. The size of a list means its end.
@@ -82,6 +87,7 @@ struct Options {
 	bool includes_denied = false;  // enforced defaults, and deny rules in audit mode
 	bool overrides_denies = false; // An enforced deny rule may get an exception.
 	bool is_for_client = false;    // and not for its whole group
+	bool uses_wildcards = false;
 };
 
 // Adds rules to `plan`. Connections that the policy already allows are ignored.

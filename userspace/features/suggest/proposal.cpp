@@ -6,10 +6,13 @@
 #include "policy/language/language.h"
 #include "features/suggest/diagnostics.h"
 #include "features/suggest/rule_text.h"
+#include "features/suggest/threat_checks.h"
 
 namespace neuwerk::suggest {
 
 namespace {
+
+constexpr int attempt_limit_count = 3;
 
 // Priorities shift with an insertion. Only the order that they give must stay.
 template <typename Item>
@@ -47,10 +50,7 @@ void add_tests(const Evaluator &next, const NewRule &rule, Proposal &proposal)
 	std::set<std::string> tested;
 	for (const Connection &connection : rule.connections) {
 		if (!next.allows(connection)) {
-			proposal.allows_all = false;
-			proposal.notes.insert(text("The rule ", rule.group, '/', rule.id,
-						   " does not take effect for ", connection.description(),
-						   '.'));
+			proposal.ineffective.insert(proposal.rules.size() - 1);
 			return;
 		}
 		if (tested.size() == tests_per_rule_count ||
@@ -67,11 +67,25 @@ void add_tests(const Evaluator &next, const NewRule &rule, Proposal &proposal)
 void note_side_effects(const Evaluator &current, const Evaluator &next, const std::vector<NewRule> &rules,
 		       std::set<std::string> &notes)
 {
-	for (const NewRule &rule : rules)
-		if (const Address &client = rule.connections.front().packet.source;
-		    current.resolves_every_name(client) && !next.resolves_every_name(client))
-			notes.insert(text("This is the first hostname rule of group ", rule.group,
+	const auto note_names = [&](const std::string &group, const Address &client) {
+		const bool loses_names =
+			current.resolves_every_name(client) && !next.resolves_every_name(client);
+		if (loses_names)
+			notes.insert(text("This is the first hostname rule for clients of group ", group,
 					  ". In enforce mode, names without a rule then stop resolving."));
+		return loses_names;
+	};
+	for (const NewRule &rule : rules)
+		note_names(rule.group, rule.connections.front().packet.source);
+	for (const model::SourceGroup &group : current.compiled.effective(current.policy).source_groups)
+		for (const Network &clients : group.sources.prefixes) // Groups may overlap.
+			if (note_names(group.id, clients.address))
+				break;
+	for (const NewRule &rule : rules)
+		if (rule.place.new_group_for && inherited_by(current, rule.place).mode == model::Mode::audit)
+			notes.insert(text("Group ", rule.group, " only audits threats, like group ",
+					  current.policy.source_groups[rule.place.group].id,
+					  ". Enforce both together."));
 	if (current.name_rules.has_packet_order() != next.name_rules.has_packet_order() &&
 	    (current.name_rules.has_hostname_rules() || current.policy.source_groups.size() > 1))
 		notes.insert("The first `hosts` rule sets dns_order to packet for all groups. Check the "
@@ -86,7 +100,7 @@ void note_side_effects(const Evaluator &current, const Evaluator &next, const st
 Result<Proposal> edit_source(const std::string &source, const Evaluator &current,
 			     const std::vector<NewRule> &rules, const Load &load)
 {
-	const auto with_rules = yaml::insert_items(source, insertions_of(current.policy, rules));
+	const auto with_rules = yaml::insert_items(source, insertions_of(current, rules));
 	const auto next = with_rules.and_then(load);
 	if (!next)
 		return fail(ErrorKind::conflict, "the new rules do not fit the policy: " + next.error().what);
@@ -116,17 +130,8 @@ Result<Proposal> edit_source(const std::string &source, const Evaluator &current
 	return proposal;
 }
 
-} // namespace
-
-Result<std::string> expanded_yaml(const std::string &document, model::Action default_policy)
-{
-	return policy::accept(document, policy::syntax_of(document),
-			      {.default_if_absent = default_policy, .writer = policy::Writer::record})
-		.and_then([](const policy::Accepted &accepted) { return policy::to_yaml(accepted.stored); });
-}
-
-Result<Proposal> write_proposal(const std::string &source, const Evaluator &current,
-				const std::vector<NewRule> &rules, const Load &load)
+Result<Proposal> write_rules(const std::string &source, const Evaluator &current,
+			     const std::vector<NewRule> &rules, const Load &load)
 {
 	if (rules.empty())
 		return Proposal{source};
@@ -141,6 +146,34 @@ Result<Proposal> write_proposal(const std::string &source, const Evaluator &curr
 		proposal->notes.insert("The document was rewritten without its comments, because a list "
 				       "cannot be extended in place. A YAML anchor may share it.");
 	return proposal;
+}
+
+} // namespace
+
+Result<std::string> expanded_yaml(const std::string &document, model::Action default_policy)
+{
+	return policy::accept(document, policy::syntax_of(document),
+			      {.default_if_absent = default_policy, .writer = policy::Writer::record})
+		.and_then([](const policy::Accepted &accepted) { return policy::to_yaml(accepted.stored); });
+}
+
+Result<Proposal> write_proposal(const std::string &source, const Evaluator &current, Plan &plan,
+				const Load &load)
+{
+	for (int attempt = 0; attempt < attempt_limit_count; attempt++) {
+		auto proposal = write_rules(source, current, plan.rules, load);
+		if (!proposal || proposal->ineffective.empty())
+			return proposal;
+		for (std::size_t index = 0; NewRule & rule : std::exchange(plan.rules, {}))
+			if (!proposal->ineffective.contains(index++))
+				plan.rules.push_back(std::move(rule));
+			else
+				for (const Connection &each : rule.connections)
+					plan.skipped[{"one new rule cannot allow this connection: edit the "
+						      "policy instead",
+						      rule.group, each.description()}] += each.count;
+	}
+	return fail(ErrorKind::conflict, "the new rules depend on each other: select fewer of them");
 }
 
 } // namespace neuwerk::suggest

@@ -13,15 +13,16 @@ struct Proposal {
 	std::vector<std::size_t> lines; // where `document` has them, from 1
 	std::vector<std::string> tests;
 	std::set<std::string> notes;
-	bool allows_all = true; // of the planned connections
+	std::set<std::size_t> ineffective; // planned rules that do not allow all of their connections
 };
 
 // Parses and compiles a document as a write would.
 using Load = std::function<Result<Evaluator>(const std::string &document)>;
 
 // `source` is the YAML of `current`. Fails with conflict if the rules cannot be added without another change.
-[[nodiscard]] Result<Proposal> write_proposal(const std::string &source, const Evaluator &current,
-					      const std::vector<NewRule> &rules, const Load &load);
+// Rules that would have no effect move to the skipped findings of the plan.
+[[nodiscard]] Result<Proposal> write_proposal(const std::string &source, const Evaluator &current, Plan &plan,
+					      const Load &load);
 
 // Returns a document as YAML without comments, anchors and merge keys.
 [[nodiscard]] Result<std::string> expanded_yaml(const std::string &document, model::Action default_policy);

@@ -6,6 +6,9 @@
 #include "policy/inspection/http.h"
 #include "path/packet.h"
 #include "base/yaml/quoting.h"
+#include "features/suggest/threat_checks.h"
+
+#include <boost/json.hpp>
 
 namespace neuwerk::suggest {
 
@@ -68,6 +71,34 @@ std::string priority_key(const std::vector<Item> &items, std::size_t before, boo
 								     : "";
 }
 
+// JSON is valid YAML.
+std::vector<std::string> rule_lines(const model::SourceGroup &group)
+{
+	const auto document = boost::json::parse(policy::to_json({.source_groups = {group}}));
+	std::vector<std::string> lines;
+	for (std::size_t index = 0; index < group.rules.size(); index++) {
+		auto rule = document.at_pointer(text("/source_groups/0/rules/", index)).as_object();
+		rule.stable_erase("priority");
+		rule.stable_erase("mode");
+		lines.push_back(serialize(rule));
+	}
+	return lines;
+}
+
+std::string group_yaml(const Evaluator &current, const Place &place, const std::string &id,
+		       const std::vector<std::string> &rules)
+{
+	const model::SourceGroup group = inherited_by(current, place);
+	std::vector<std::string> lines = rule_lines(group);
+	std::ranges::copy(rules, std::back_inserter(lines));
+	return text("{id: ", yaml_word(id), priority_key(current.policy.source_groups, place.group, false),
+		    ", mode: ", group.mode == model::Mode::audit ? "audit" : "enforce",
+		    group.denies_threats ? ", threat_action: deny" : "",
+		    group.takes_any_resolver ? ", any_resolver: true" : "", ", sources: {ips: [",
+		    yaml_word(format_address(group.sources.prefixes.front().address)),
+		    "]}, rules: ", flow_list(lines, std::identity()), '}');
+}
+
 } // namespace
 
 std::string rule_yaml(const model::Policy &policy, const NewRule &rule)
@@ -106,8 +137,9 @@ std::string test_yaml(const Connection &connection, const std::string &decider)
 		    ", expect: allow, rule: ", yaml_word(decider), '}');
 }
 
-std::vector<yaml::Insertion> insertions_of(const model::Policy &policy, const std::vector<NewRule> &rules)
+std::vector<yaml::Insertion> insertions_of(const Evaluator &current, const std::vector<NewRule> &rules)
 {
+	const model::Policy &policy = current.policy;
 	std::map<std::pair<Place, std::string>, std::vector<std::string>> by_place;
 	for (const NewRule &rule : rules)
 		by_place[{rule.place, rule.group}].push_back(rule_yaml(policy, rule));
@@ -116,12 +148,7 @@ std::vector<yaml::Insertion> insertions_of(const model::Policy &policy, const st
 	for (const auto &[key, lines] : by_place) {
 		const auto &[place, group] = key;
 		if (place.new_group_for)
-			new_groups[place.group].push_back(
-				text("{id: ", yaml_word(group),
-				     priority_key(policy.source_groups, place.group, false),
-				     ", mode: enforce, sources: {ips: [",
-				     yaml_word(format_address(*place.new_group_for)),
-				     "]}, rules: ", flow_list(lines, std::identity()), '}'));
+			new_groups[place.group].push_back(group_yaml(current, place, group, lines));
 		else
 			insertions.push_back(
 				{text("source_groups[", place.group, ']'), "rules", place.before, lines});

@@ -10,7 +10,7 @@ namespace neuwerk::suggest {
 // `decider` is "group/rule".
 [[nodiscard]] std::string test_yaml(const Connection &connection, const std::string &decider);
 // Returns the changes that add the rules, and the groups that they need, to the document of `policy`.
-[[nodiscard]] std::vector<yaml::Insertion> insertions_of(const model::Policy &policy,
+[[nodiscard]] std::vector<yaml::Insertion> insertions_of(const Evaluator &current,
 							 const std::vector<NewRule> &rules);
 
 } // namespace neuwerk::suggest

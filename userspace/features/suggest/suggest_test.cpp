@@ -63,9 +63,9 @@ struct Outcome {
 	{
 		const Evaluator current = load_for_test(source).value();
 		plan = plan_from_findings(current, findings, options, [](const Address &) { return false; });
-		const auto written = write_proposal(source, current, plan.rules, load_for_test);
+		const auto written = write_proposal(source, current, plan, load_for_test);
 		proposal = written ? *written : Proposal{.notes = {written.error().what}};
-		CHECK(proposal.allows_all);
+		CHECK(!mentions("cannot allow"));
 	}
 
 	[[nodiscard]] bool allows(const std::string &name, std::uint16_t port,
@@ -213,6 +213,26 @@ TEST_CASE("a deny rule of an audited group gets no exception by default")
 	const std::string source = apps("audit", "[{id: no-mail, action: deny, match: {dst_ports: [25]}}]");
 	CHECK(!Outcome(source, {packet("", 25)}).allows("", 25));
 	CHECK(Outcome(source, {packet("", 25)}, {.includes_denied = true}).allows("", 25));
+}
+
+TEST_CASE("many siblings are offered as a wildcard, but not on a public suffix or before a deny rule")
+{
+	Findings findings;
+	for (const char *parent : {"cdn.example.com", "github.io", "co.uk"})
+		for (const char label : std::string_view("abcde"))
+			findings.insert(findings.end(), {lookup(text(label, '.', parent)),
+							 packet(text(label, '.', parent), 443)});
+	const Outcome exact(apps("audit"), findings), wide(apps("audit"), findings, {.uses_wildcards = true});
+	CHECK(exact.mentions("*.cdn.example.com could replace 5 names"));
+	CHECK(!exact.allows("f.cdn.example.com", 443));
+	CHECK(wide.allows("f.cdn.example.com", 443));
+	for (const char *closed : {"f.github.io", "f.co.uk", "f.example.com"})
+		CHECK(!wide.allows(closed, 443));
+	CHECK(!Outcome(apps("audit", "[{id: web, action: deny, match: {dst_ports: [443]}}]"), findings,
+		       {.includes_denied = true})
+		       .mentions("--wildcards"));
+	findings.emplace_back(lookup("evil.cdn.example.com")).rule = model::threat_rule_id;
+	CHECK(!Outcome(apps("audit"), findings).mentions("--wildcards"));
 }
 
 TEST_CASE("unrelated owners do not share a rule")

@@ -168,9 +168,9 @@ const SkippedTraffic = ({ skipped }: Answer) => (
 );
 
 export function Suggestions() {
-	const { days = "7", denied = "", group } = Object.fromEntries(useUrl().searchParams);
+	const { days = "7", denied = "", wildcards = "", group } = Object.fromEntries(useUrl().searchParams);
 	const since = useMemo(() => Math.floor(nowMs() / 1000 - Number(days) * DAY_S), [days]);
-	const path = withQuery("policy/suggestions", { since, denied, group });
+	const path = withQuery("policy/suggestions", { since, denied, wildcards, group });
 	const [appliedCount, setAppliedCount] = useState(0);
 	const suggestions = useLoad(`${path} ${appliedCount}`, (signal) => get<Answer>(path, signal));
 	return (
@@ -187,6 +187,12 @@ export function Suggestions() {
 					options={{ "": "Audited traffic", true: "Also denied traffic" }}
 					value={denied}
 					onChange={(denied) => setParameters({ denied })}
+				/>
+				<Segments
+					label="Hostnames"
+					options={{ "": "Exact names", true: "Wildcards" }}
+					value={wildcards}
+					onChange={(wildcards) => setParameters({ wildcards })}
 				/>
 			</div>
 			<Loaded resource={suggestions}>

@@ -184,7 +184,7 @@ void PolicyAdvisor::add_routes(api::Routes &routes, api::Services &services)
 	add("/api/v1/policy/suggestions", one_at_a_time(suggest_rules),
 	    {.summary = "Suggest rules from findings, and list unused rules",
 	     .response = "#PolicyProposal",
-	     .query = {"since", "group", "denied", "only"},
+	     .query = {"since", "group", "denied", "wildcards", "only"},
 	     .schemas = {{"PolicyProposal", proposal_schema}}});
 	add("/api/v1/policy/propose", one_at_a_time(propose_rule),
 	    {.summary = "Propose a rule that allows one connection",

@@ -5,6 +5,7 @@
 #include "base/heap.h"
 #include "base/saved_text.h"
 #include "base/text.h"
+#include "controller/sets/named/named_sets.h"
 #include "policy/hosts/syntax/entry.h"
 #include "policy/model/verdicts.h"
 #include "telemetry/findings/finding.h"
@@ -30,8 +31,9 @@ Result<suggest::Evaluator> load_policy(const ProposalDependencies &deps, const s
 	return deps.services.policies.with_defaults(document)
 		.and_then(
 			[&](const std::string &complete) { return deps.status.monitor().compile(complete); })
-		.map([](NodeMonitor::Draft &&draft) {
-			return suggest::Evaluator{std::move(draft.policy), std::move(draft.compiled)};
+		.map([&](NodeMonitor::Draft &&draft) {
+			return suggest::Evaluator{std::move(draft.policy), std::move(draft.compiled),
+						  deps.status.named_sets().feeds()->bindings()};
 		});
 }
 
@@ -87,13 +89,12 @@ Result<json::object> proposal_json(const ProposalDependencies &deps, const BaseP
 				   suggest::Plan plan, bool must_allow_all)
 {
 	const LargeWork work(base.source.size());
-	auto proposal = suggest::write_proposal(base.source, base.current, plan.rules,
+	auto proposal = suggest::write_proposal(base.source, base.current, plan,
 						std::bind_front(load_policy, std::cref(deps)));
 	if (!proposal)
 		return tl::unexpected(proposal.error());
-	if (must_allow_all && !proposal->allows_all)
-		return fail(ErrorKind::conflict,
-			    "one new rule cannot allow this connection: edit the policy instead");
+	if (must_allow_all && !plan.skipped.empty())
+		return fail(ErrorKind::conflict, plan.skipped.begin()->first.reason);
 	plan.notes.merge(proposal->notes);
 	json::array rules, skipped;
 	for (std::size_t index = 0; index < plan.rules.size(); index++)
@@ -272,7 +273,7 @@ Result<> check_beyond_policy(const ProposalDependencies &deps, suggest::Connecti
 void drop_foreign_name(const ProposalDependencies &deps, const suggest::Evaluator &current,
 		       suggest::Connection &connection, suggest::Plan &plan)
 {
-	if (connection.hostname.empty())
+	if (connection.hostname.empty() || current.lists.tables.is_watched(connection.hostname))
 		return;
 	const names::NameVerdict name =
 		current.name_rules.evaluate(connection.packet.source, connection.hostname);
@@ -292,7 +293,9 @@ api::Response suggest_rules(const ProposalDependencies &deps, const api::Call &c
 {
 	QueryReader query(call);
 	const std::int64_t since_s = query.number("since", deps.services.now_ms() / 1000 - default_window_s);
-	const suggest::Options options{query.text("group"), query.flag("denied")};
+	const suggest::Options options{.group = query.text("group"),
+				       .includes_denied = query.flag("denied"),
+				       .uses_wildcards = query.flag("wildcards")};
 	return query.refusal ? *query.refusal : json_response(suggestions(deps, call, since_s, options));
 }
 
