@@ -214,6 +214,15 @@ TEST_CASE_FIXTURE(Person, "what a comparison cannot say does not keep anybody fr
 	CHECK(ctl.error.empty());
 }
 
+TEST_CASE("a changed set or HTTP rule is a difference, and the preview names it")
+{
+	const Json diff = Json::parse(R"({"equivalent":true,"fields":[{"path":"","field":"sets.bad.feeds"},
+		{"path":"lan/read","field":"match.tls.http.request.methods"}]})")
+				  .value();
+	CHECK(is_different(diff));
+	CHECK(preview_of(diff).starts_with("~ changes lan/read, sets.bad.feeds\n"));
+}
+
 TEST_CASE("a preview has 20 lines at most, and says that there is more")
 {
 	std::string examples;

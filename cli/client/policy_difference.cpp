@@ -63,7 +63,8 @@ std::string field_lines(const Json &diff, const std::string &path)
 {
 	std::string out;
 	for (const Json &change : diff["fields"].items())
-		if (change["path"].text() == path)
+		if (change["path"].text() == path &&
+		    (!path.empty() || change["field"].text() == "default_policy"))
 			out += text("  ", change["field"].text(), ": ",
 				    change_words(change["from"], change["to"]), '\n');
 	return out;
@@ -79,6 +80,37 @@ std::string change_lines(const char *what, const Json &changes, const Json &diff
 				out += field_lines(diff, name.text());
 		}
 	return out;
+}
+
+// The fields of a set have only the items that are removed and added.
+std::string top_level_lines(const Json &diff)
+{
+	std::string out;
+	for (const Json &change : diff["fields"].items()) {
+		const std::string field = change["field"].text();
+		if (!change["path"].text().empty() || field == "default_policy")
+			continue;
+		out += text(field, " changed",
+			    field.starts_with("sets.") ? ""
+						       : ": " + change_words(change["from"], change["to"]),
+			    '\n');
+		for (const auto &[key, sign] : {std::pair("from", "  - "), {"to", "  + "}})
+			for (const Json &item : change[key].items())
+				out += text(sign, item.text(), '\n');
+	}
+	return out;
+}
+
+// Names the sets and the TLS and HTTP rules that change, because no example packet may show that.
+std::string edited_line(const Json &diff)
+{
+	std::set<std::string> names;
+	for (const Json &change : diff["fields"].items())
+		if (const std::string field = change["field"].text(); field.starts_with("sets."))
+			names.insert(field);
+		else if (field.starts_with("match.tls"))
+			names.insert(change["path"].text());
+	return names.empty() ? "" : text("~ changes ", enumeration({names.begin(), names.end()}), '\n');
 }
 
 std::string packet_words(const Json &packet)
@@ -180,6 +212,7 @@ std::string render_difference(const Json &diff, const Style &style)
 		change_lines("group", diff["groups"], diff) + change_lines("rule", diff["rules"], diff);
 	if (diff["default_policy_changed"].truth())
 		out += "default_policy changed\n" + field_lines(diff, "");
+	out += top_level_lines(diff);
 	if (diff["equivalent"].truth())
 		return out + "no packet is treated differently\n";
 	for (const Json &example : diff["examples"].items())
@@ -198,17 +231,17 @@ bool is_different(const Json &diff)
 					   [](const auto &member) { return !member.second.items().empty(); });
 	};
 	return !diff["equivalent"].truth() || diff["default_policy_changed"].truth() ||
-	       has_names(diff["groups"]) || has_names(diff["rules"]);
+	       has_names(diff["groups"]) || has_names(diff["rules"]) || !diff["fields"].items().empty();
 }
 
 std::string preview_of(const Json &diff)
 {
+	std::string out = edited_line(diff);
 	if (diff["equivalent"].truth())
-		return "no packet is treated differently\n";
-	constexpr std::size_t example_limit_count = preview_line_limit - 2;
+		return out + "no packet is treated differently\n";
+	const std::size_t example_limit_count = preview_line_limit - (out.empty() ? 2 : 3);
 	const Json::Array &examples = diff["examples"].items();
 	const std::size_t shown = std::min(examples.size(), example_limit_count);
-	std::string out;
 	for (std::size_t i = 0; i < shown; i++)
 		out += preview_line(examples[i]);
 	const std::uint64_t opens = diff["opens"].number(), closes = diff["closes"].number();

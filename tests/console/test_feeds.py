@@ -283,6 +283,13 @@ class Feeds(LiveTest):
         browser.see("is confirmed")
         self.assertEqual(self.api("GET", "policy"), expected)
 
+    def test_the_review_names_a_swapped_feed(self) -> None:
+        self.enforce_sets()
+        self.appliance.apply(json.loads(json.dumps(self.api("GET", "policy")).replace('"ranges"', '"malware"')))
+        self.browser.go("/policy/history")
+        self.browser.click("Roll back")
+        self.browser.see("removes malware; adds ranges")
+
 
 if __name__ == "__main__":
     main()

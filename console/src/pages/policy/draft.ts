@@ -14,6 +14,9 @@ export interface Source {
 	revision: number;
 }
 
+/** The YAML of an earlier revision has the policy under its last key. */
+const documentIn = (record: string) => record.replace(/^.*?\ndocument:\s/s, "").replace(/^ {2}/gm, "");
+
 /** Returns the YAML as it was written, or generated YAML for a policy that was written as JSON or is very large. */
 export async function loadSource(signal: AbortSignal, revision?: number) {
 	const path = revision ? `policy/history/${revision}` : "policy";
@@ -25,7 +28,7 @@ export async function loadSource(signal: AbortSignal, revision?: number) {
 	}
 	const text = await response.text();
 	return {
-		text: isGenerated ? withoutUnsetKeys(text) : text,
+		text: isGenerated ? withoutUnsetKeys(revision ? documentIn(text) : text) : text,
 		isGenerated,
 		revision: revision ?? Number(response.headers.get("x-neuwerk-revision")),
 	};

@@ -6,6 +6,7 @@ import { useLoad } from "../../lib/resource";
 import { Badge } from "../../ui/layout";
 import { Loaded, Notice } from "../../ui/states";
 import type { Connection } from "../explain/explanation";
+import { ChangedFields, type FieldChange } from "./changed_fields";
 import { loadEditorModule } from "./draft";
 
 const DIFF_LINES_MAX = 1000;
@@ -20,7 +21,7 @@ interface Outcome {
 }
 interface Difference {
 	equivalent: boolean;
-
+	fields: FieldChange[];
 	closes_everything: boolean;
 	flows: { active: number; judged: number; ending: number } | null;
 	ending_flows?: Packet[];
@@ -127,6 +128,7 @@ function effectOf({ difference, tests }: TestRun & { difference: Difference }) {
 			<h3>Effect</h3>
 			{difference.closes_everything && <Notice tone="bad">This policy denies all traffic.</Notice>}
 			{difference.equivalent && <p class="muted">Both policies allow the same traffic.</p>}
+			<ChangedFields fields={difference.fields} />
 			{difference.examples.map(({ packet, from, to }) => (
 				<p key={describe(packet)}>
 					{from.allowed === to.allowed ? (
