@@ -98,6 +98,7 @@ class Packages(unittest.TestCase):
         }, before={"neuwerkctl status": lambda: self.vm.await_success("{ neuwerkctl status || true; } | grep '^poller *pid'"),
                    "neuwerkctl ready": lambda: self.vm.await_success("neuwerkctl ready")}).follow()
         self.check_proxy()
+        self.check_log_shipper()
         self.vm.hang_up()  # SSH is still reachable
         self.vm.run("echo '# mine' >>/etc/neuwerk/config.yaml")
 
@@ -113,6 +114,14 @@ class Packages(unittest.TestCase):
         self.assertNotIn("Hello", fetch())
         self.assertEqual(self.vm.run("stat -c %U /proc/$(pidof neuwerk-proxy)").strip(), "neuwerk-proxy")
         self.vm.run(f"echo {shlex.quote(before)} | neuwerkctl policy apply --yes -")
+
+    def check_log_shipper(self) -> None:
+        self.vm.run("echo 'log_export: {outputs: [{type: file}]}' >>/etc/neuwerk/config.yaml")
+        read = "grep -q kind /var/log/neuwerk/events.jsonl"
+        for _ in range(2):
+            self.vm.run("systemctl restart neuwerkd; systemctl reload neuwerkd")
+            self.vm.await_success(f"runuser -u nobody -g adm -- {read}")
+        self.vm.run(f"! runuser -u nobody -- {read}")
 
     def state(self) -> tuple[str, str]:
         """Returns the state that must survive, and the state that each installation must replace."""

@@ -9,7 +9,7 @@ from lab.certificates import self_signed
 from lab.dns_proxy import Json
 from lab.network_daemons import Daemon
 
-SYSLOG_PORTS = {"udp": 5514, "tcp": 5515, "tls": 6514}
+SYSLOG_PORTS = {"udp": 5514, "tcp": 5515, "lines": 5516, "tls": 6514}
 IPFIX_PORT = 4739
 RSYSLOG = r"""
 global(workDirectory="DIR" defaultNetstreamDriverCAFile="DIR/client.crt" defaultNetstreamDriverCertFile="DIR/server.crt"
@@ -22,6 +22,7 @@ ruleset(name="all") { action(type="omfile" dynaFile="file" template="line") }
 *.* DIR/rsyslog.own
 input(type="imudp" name="udp" address="127.0.0.1" port="5514" ruleset="all" rcvbufSize="8m")
 input(type="imptcp" name="tcp" address="127.0.0.1" port="5515" ruleset="all")
+input(type="imptcp" name="lines" address="127.0.0.1" port="5516" ruleset="all" supportOctetCountedFraming="off")
 input(type="imtcp" name="tls" address="127.0.0.1" port="6514" ruleset="all")
 """
 # A journal namespace does not read the kernel's log. The mounts keep its sockets and files in the test's directory.
@@ -55,7 +56,7 @@ class Collectors:
         tls = {"server_name": "server.example", "ca_path": f"{self.directory}/server.crt",
                "cert_path": f"{self.directory}/client.crt", "key_path": f"{self.directory}/client.key"}
         return {"type": "syslog", "name": transport, "transport": transport, "address": f"127.0.0.1:{SYSLOG_PORTS[transport]}",
-                **(tls if transport == "tls" else {}), **changes}
+                **{"tls": tls, "lines": {"transport": "tcp", "framing": "newline"}}.get(transport, {}), **changes}
 
     def start_rsyslog(self) -> Daemon:
         (self.directory / "rsyslog.conf").write_text(RSYSLOG.replace("DIR", str(self.directory)))

@@ -122,7 +122,7 @@ class LogExport(unittest.TestCase):
             eventually(lambda name=transport: sorted(map(str, collectors.syslog(name))) == expected, f"all records over {transport}")
             self.assertIn("fw1 neuwerk denied local0.warning", collectors.syslog(transport, "header"))
         eventually(lambda: sorted(map(str, collectors.journal())) == expected, "all records in the journal")
-        measured(f"{len(records)} records with {total(records)} packets in each of five outputs")
+        measured(f"{len(records)} records with {total(records)} packets in each of six outputs")
 
     def test_failing_outputs_are_reported_and_delay_nothing_and_recover(self) -> None:
         collectors, disk = self.collectors, self.appliance.directory / "disk"
@@ -227,6 +227,11 @@ class LogExport(unittest.TestCase):
                              (1028, {"src4_addr": FAR, "dst4_xlt_ip": CLIENT}),
                              (148, {"src6_addr": ipv6.CLIENT}), (1048, {"src6_addr": ipv6.FAR})):
             self.assertEqual(total(matching(flows, proto=17, **wanted), "in_bytes"), 150 * size, flows)
+        inside, outside = (json.loads(appliance.gate.run("ip", "-j", "link", "show", json.loads(
+            appliance.gate.run("ip", "-j", "route", "get", host).stdout)[0]["dev"]).stdout)[0]["ifindex"] for host in (CLIENT, FAR))
+        for source, ports in ((CLIENT, (inside, outside)), (FAR, (outside, inside))):
+            self.assertEqual({(each["input_snmp"], each["output_snmp"]) for each in matching(flows, src4_addr=source) if each["in_packets"]}, {ports})
+        self.assertEqual(set(self.collectors.tshark("cflow.sampling_interval")["cflow.sampling_interval"]), {"1"})
         for flow in flows:
             self.assertTrue(begin_s - 3 < time.mktime(time.strptime(flow["first"][:19], "%Y-%m-%dT%H:%M:%S")) < time.time(), flow)
         measured(f"{forwarded} packets in {len(flows)} IPFIX records")

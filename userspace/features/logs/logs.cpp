@@ -6,6 +6,7 @@
 #include "controller/config/proxy_socket.h"
 #include "features/dns/dns.h"
 #include "features/logs/admin_log.h"
+#include "features/logs/port_indexes.h"
 #include "features/logs/logs_config.h"
 #include "features/logs/records/json_line.h"
 #include "features/logs/records/traffic_log.h"
@@ -102,6 +103,9 @@ Logs::Logs(Context &context, PolicyComponent &policy, Dns &dns)
 			event.hostname = !event.server_name.empty() ? event.server_name
 								    : dns.name_of(event.packet.destination);
 		});
+	traffic_->ifindex_of =
+		std::bind_front(&PortIndexes::find,
+				std::make_shared<PortIndexes>(context.config.dataplane.ports, context.clock));
 	subscribe();
 	if (router_->wants(topic::admin))
 		policy.on_reload([router = router_] {

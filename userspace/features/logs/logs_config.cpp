@@ -97,6 +97,9 @@ void read_syslog(ConfigReader &section, OutputSettings &out)
 {
 	read_one_of(section, "transport", logs::transport_names, out.transport);
 	read_collector(section, out.transport == Transport::tls ? syslog_tls_port : syslog_port, out.address);
+	if (read_one_of(section, "framing", logs::framing_names, out.framing) &&
+	    out.transport == Transport::udp)
+		section.refuse("framing", "needs transport: tcp or tls");
 	read_one_of(section, "facility", facility_names, out.facility);
 	out.tls.server_name = out.address.host;
 	read_host(section, "server_name", out.tls.server_name);
@@ -162,6 +165,8 @@ std::string yaml_of_output(const OutputSettings &output)
 		out += text(
 			", transport: ", logs::transport_names.at(static_cast<std::size_t>(output.transport)),
 			", facility: ", facility_names.at(output.facility));
+	if (output.transport != Transport::udp)
+		out += text(", framing: ", logs::framing_names.at(static_cast<std::size_t>(output.framing)));
 	if (output.transport == Transport::tls)
 		out += text(", server_name: ", yaml_scalar(output.tls.server_name),
 			    ", ca_path: ", yaml_or_null(output.tls.ca_path),

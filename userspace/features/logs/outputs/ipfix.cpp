@@ -20,10 +20,13 @@ enum class Element : std::uint16_t {
 	protocol = 4,
 	source_port = 7,
 	source_ipv4 = 8,
+	ingress_interface = 10,
 	destination_port = 11,
 	destination_ipv4 = 12,
+	egress_interface = 14,
 	source_ipv6 = 27,
 	destination_ipv6 = 28,
+	sampling_interval = 34,
 	flow_end_reason = 136,
 	flow_start_ms = 152,
 	flow_end_ms = 153,
@@ -33,6 +36,8 @@ enum class Element : std::uint16_t {
 	post_destination_port = 228,
 	nat_event = 230,
 	biflow_direction = 239,
+	sampling_packet_interval = 305,
+	sampling_packet_space = 306,
 	observation_time_ms = 323,
 };
 
@@ -79,6 +84,12 @@ void list_flow(const FlowDelta &flow, const auto &field)
 	field(Element::octet_delta_count, flow.octets);
 	field(Element::flow_end_reason, flow.reason);
 	field(Element::biflow_direction, static_cast<std::uint8_t>(flow.is_from_initiator ? 1 : 2));
+	field(Element::ingress_interface, flow.headers.ingress_ifindex);
+	field(Element::egress_interface, flow.headers.egress_ifindex);
+	// Every packet is counted. Some collectors read the old element, and others those of RFC 5477.
+	field(Element::sampling_interval, std::uint32_t{1});
+	field(Element::sampling_packet_interval, std::uint32_t{1});
+	field(Element::sampling_packet_space, std::uint32_t{0});
 }
 
 void list_nat(const Translation &headers, NatEvent event, std::int64_t time_ms, const auto &field)

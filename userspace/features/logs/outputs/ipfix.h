@@ -10,6 +10,7 @@ namespace neuwerk::logs {
 struct Translation {
 	Endpoint source, destination, post_source, post_destination;
 	std::uint8_t protocol;
+	std::uint32_t ingress_ifindex = 0, egress_ifindex = 0;
 };
 
 enum class EndReason : std::uint8_t {

@@ -13,6 +13,9 @@ inline constexpr std::array<std::string_view, 4> type_names{"journal", "file", "
 enum class Transport { udp, tcp, tls };
 inline constexpr std::array<std::string_view, 3> transport_names{"udp", "tcp", "tls"};
 
+enum class Framing { octet_counting, newline };
+inline constexpr std::array<std::string_view, 2> framing_names{"octet_counting", "newline"};
+
 // A set of the bits below. The first six are in the order of topic_names.
 using Topics = unsigned;
 namespace topic {
@@ -37,6 +40,7 @@ struct OutputSettings {
 	std::uint32_t keep_count = 4;
 	NodeEndpoint address{};
 	Transport transport = Transport::udp;
+	Framing framing = Framing::octet_counting;
 	TlsSettings tls;
 	std::uint32_t facility = 16; // local0
 	std::uint32_t template_interval_s = 30;

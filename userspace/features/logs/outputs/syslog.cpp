@@ -1,4 +1,4 @@
-// Sends RFC 5424 messages: one in each datagram (RFC 5426), or with octet counting (RFC 5425, RFC 6587).
+// Sends RFC 5424 messages: one in each datagram (RFC 5426), or framed in a stream (RFC 5425, RFC 6587).
 #include "base/text.h"
 #include "base/timestamps.h"
 #include "features/logs/outputs/stream.h"
@@ -10,8 +10,8 @@ namespace {
 class SyslogWriter final : public Writer {
 public:
 	SyslogWriter(const OutputSettings &settings, std::string hostname, const Clock &clock)
-	    : is_udp_(settings.transport == Transport::udp), facility_(settings.facility),
-	      hostname_(std::move(hostname)), udp_(settings.address, clock),
+	    : is_udp_(settings.transport == Transport::udp), framing_(settings.framing),
+	      facility_(settings.facility), hostname_(std::move(hostname)), udp_(settings.address, clock),
 	      stream_(settings.address,
 		      settings.transport == Transport::tls ? std::optional(settings.tls) : std::nullopt)
 	{
@@ -26,7 +26,9 @@ public:
 		std::string frames;
 		for (const Record &record : records) {
 			const std::string message = message_of(record);
-			frames.append(text(message.size(), ' ')).append(message);
+			// JSON escapes every line feed within a message.
+			frames += framing_ == Framing::newline ? message + '\n'
+							       : text(message.size(), ' ', message);
 		}
 		return stream_.send(frames, stop).map([&] { return records.size(); });
 	}
@@ -41,6 +43,7 @@ private:
 	}
 
 	const bool is_udp_;
+	const Framing framing_;
 	const std::uint32_t facility_;
 	const std::string hostname_;
 	UdpSender udp_;

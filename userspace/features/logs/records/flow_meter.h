@@ -20,14 +20,15 @@ struct FlowReading {
 	bool is_inbound = false;
 	Totals out, in;
 	std::int64_t start_ms = 0, last_packet_ms = 0;
+	std::uint32_t inside_ifindex = 0, remote_ifindex = 0;
 
 	[[nodiscard]] Translation outbound_headers() const
 	{
-		return {inside, remote, external, remote, protocol};
+		return {inside, remote, external, remote, protocol, inside_ifindex, remote_ifindex};
 	}
 	[[nodiscard]] Translation inbound_headers() const
 	{
-		return {remote, external, remote, inside, protocol};
+		return {remote, external, remote, inside, protocol, remote_ifindex, inside_ifindex};
 	}
 };
 

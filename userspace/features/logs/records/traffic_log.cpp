@@ -169,6 +169,13 @@ void TrafficLog::log_flow_end(dataplane::TrafficEvent ended, std::string server_
 	router_.publish(topic::flows, line.finish());
 }
 
+FlowReading TrafficLog::with_ports(FlowReading flow, bool is_internal) const
+{
+	flow.inside_ifindex = ifindex_of(flow.inside.address, true);
+	flow.remote_ifindex = ifindex_of(flow.remote.address, is_internal);
+	return flow;
+}
+
 void TrafficLog::export_flow(const dataplane::EventRecord &record, const model::FlowDetails &details,
 			     std::int64_t time_ms)
 {
@@ -195,7 +202,8 @@ void TrafficLog::export_flow(const dataplane::EventRecord &record, const model::
 	if (!router_.wants(topic::ipfix_flows))
 		return;
 	if (is_end)
-		meter.on_end(flow, ipfix_reason(event.reason));
+		meter.on_end(with_ports(flow, (details.role & NW_FLOW_INTERNAL) != 0),
+			     ipfix_reason(event.reason));
 	else
 		meter.on_start(flow);
 }
@@ -211,15 +219,16 @@ void TrafficLog::on_open_flow(const v1::Flow &flow, std::chrono::milliseconds ac
 	const std::string &external =
 		flow.external_address().empty() ? flow.inside_address() : flow.external_address();
 	const std::int64_t now_ms = unix_ms();
-	meter.on_open({.inside = endpoint(flow.inside_address(), flow.inside_port()),
-		       .remote = endpoint(flow.remote_address(), flow.remote_port()),
-		       .external = endpoint(external, flow.external_port()),
-		       .protocol = parse_protocol(flow.protocol()).value_or(0),
-		       .is_inbound = flow.direction() == "inbound",
-		       .out = {flow.packets_out(), flow.bytes_out()},
-		       .in = {flow.packets_in(), flow.bytes_in()},
-		       .start_ms = now_ms - age_ms,
-		       .last_packet_ms = now_ms - std::int64_t{flow.idle_seconds()} * 1000});
+	meter.on_open(with_ports({.inside = endpoint(flow.inside_address(), flow.inside_port()),
+				  .remote = endpoint(flow.remote_address(), flow.remote_port()),
+				  .external = endpoint(external, flow.external_port()),
+				  .protocol = parse_protocol(flow.protocol()).value_or(0),
+				  .is_inbound = flow.direction() == "inbound",
+				  .out = {flow.packets_out(), flow.bytes_out()},
+				  .in = {flow.packets_in(), flow.bytes_in()},
+				  .start_ms = now_ms - age_ms,
+				  .last_packet_ms = now_ms - std::int64_t{flow.idle_seconds()} * 1000},
+				 flow.direction() == "internal"));
 }
 
 } // namespace neuwerk::logs

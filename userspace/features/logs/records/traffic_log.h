@@ -23,6 +23,9 @@ public:
 
 	DenialMerger denials;
 	FlowMeter meter;
+	// Returns the index of the data port that leads to a host.
+	std::function<std::uint32_t(const Address &host, bool is_inside)> ifindex_of =
+		[](const Address &, bool) { return 0U; };
 	// Older samples of denials come from a backlog, and aggregates have covered their packets.
 	std::uint64_t samples_since_ns = 0;
 
@@ -30,6 +33,7 @@ private:
 	[[nodiscard]] v1::Event named_message(dataplane::TrafficEvent event) const;
 	void export_flow(const dataplane::EventRecord &record, const model::FlowDetails &details,
 			 std::int64_t time_ms);
+	[[nodiscard]] FlowReading with_ports(FlowReading flow, bool is_internal) const;
 	void log_throttled(const dataplane::TrafficEvent &throttled, std::int64_t time_ms);
 	void log_flow_end(dataplane::TrafficEvent ended, std::string server_name, std::int64_t time_ms);
 
