@@ -102,8 +102,7 @@ void Watcher::publish(ObjectTable &table, bool is_watching)
 }
 
 Result<std::string> Watcher::get(const Credentials &credentials, const std::string &query,
-				 std::function<bool(std::string_view)> on_data,
-				 const std::stop_token &stop) const
+				 std::function<bool(std::string_view)> on_data, const std::stop_token &stop)
 {
 	const bool is_watch = static_cast<bool>(on_data);
 	const auto is_cancelled = [&] {
@@ -122,6 +121,9 @@ Result<std::string> Watcher::get(const Credentials &credentials, const std::stri
 	if (!response)
 		return is_cancelled() ? fail(ErrorKind::conflict, "cancelled")
 				      : tl::unexpected(response.error());
+	retry_after_ = std::chrono::steady_clock::now() +
+		       std::chrono::seconds(
+			       std::clamp<std::int64_t>(response->retry_after_s, 0, longest_retry_after_s));
 	if (response->status != 200)
 		return tl::unexpected(error_of(*response));
 	return std::move(response->body);
@@ -199,7 +201,8 @@ void Watcher::run(const std::stop_token &stop)
 			log::warning(text("kubernetes: ", printable(deps_.scope.list_name()), ": ",
 					  status_.error));
 		changed_.notify_all();
-		changed_.wait_until(lock, stop, started + retry, [this] { return is_retry_wanted_; });
+		changed_.wait_until(lock, stop, std::max(started + retry, retry_after_),
+				    [this] { return is_retry_wanted_; });
 		retry = std::exchange(is_retry_wanted_, false) || !has_failed
 				? first_retry
 				: std::min(2 * retry, longest_retry);

@@ -33,6 +33,7 @@ public:
 	static constexpr Duration relist_period = std::chrono::minutes(5);
 	static constexpr Duration first_retry = std::chrono::seconds(1),
 				  longest_retry = std::chrono::seconds(15);
+	static constexpr std::int64_t longest_retry_after_s = 120;
 
 	struct Dependencies {
 		sets::Scope scope;
@@ -62,7 +63,7 @@ private:
 	[[nodiscard]] Result<> follow(const std::stop_token &stop, Duration &retry);
 	[[nodiscard]] Result<std::string> get(const Credentials &credentials, const std::string &query,
 					      std::function<bool(std::string_view)> on_data,
-					      const std::stop_token &stop) const;
+					      const std::stop_token &stop);
 	[[nodiscard]] Result<> watch(const Credentials &credentials, ObjectTable &table,
 				     const std::stop_token &stop);
 	void publish(ObjectTable &table, bool is_watching);
@@ -72,7 +73,8 @@ private:
 	mutable std::condition_variable_any changed_;
 	WatchStatus status_;
 	bool is_retry_wanted_ = false;
-	bool has_watch_failed_ = false; // in the last attempt; only the thread uses it
+	bool has_watch_failed_ = false;                       // in the last attempt; only the thread uses it
+	std::chrono::steady_clock::time_point retry_after_{}; // as the server asked; likewise
 	std::atomic<bool> has_stopped_ = false;
 	std::stop_source stop_;
 	std::jthread thread_;

@@ -44,4 +44,23 @@ TEST_CASE("members outlast a failure for the grace time, and no longer")
 	CHECK(watcher.status().state == WatchStatus::State::expired);
 }
 
+TEST_CASE("the next request waits as long as Retry-After says")
+{
+	const SystemClock clock;
+	std::vector<Instant> times;
+	std::promise<Duration> pause;
+	const auto serve = [&](const api::OutboundRequest &) {
+		times.push_back(clock.now());
+		if (times.size() == 2)
+			pause.set_value(times[1] - times[0]);
+		return api::OutboundResponse{429, "", {}, 2};
+	};
+	const Watcher watcher({{"east", "shop"},
+			       clock,
+			       [] { return Credentials(); },
+			       [](const sets::SharedList &) {},
+			       serve});
+	CHECK(pause.get_future().get() >= std::chrono::seconds(2));
+}
+
 } // namespace neuwerk::kubernetes
