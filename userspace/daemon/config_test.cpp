@@ -392,6 +392,22 @@ integration:
 	CHECK(parsed(one_arm).warnings.empty());
 }
 
+TEST_CASE("the packet engine's keys of the earlier Rust implementation are aliases, warnings or clear errors")
+{
+	const Config config = parsed(one_arm + R"(dpdk: {workers: auto, service_lane: {interface: svc0}}
+dataplane: {encap_mode: none, dns_allowlist_idle_secs: 600, dns_allowlist_gc_interval_secs: 20, flow_table_capacity: 32768}
+)");
+	CHECK(config.of<DnsConfig>().idle_s == 600);
+	CHECK(config.of<DnsConfig>().sweep_period_s == 20);
+	CHECK(config.warnings.size() == 2);
+	CHECK(parse_config(one_arm + "dataplane: {encap_mode: vxlan}", {}, {})
+		      .error()
+		      .what.find("no overlay") != std::string::npos);
+	CHECK(parse_config(one_arm + "dpdk: {static_ip: 10.0.0.1}", {}, {})
+		      .error()
+		      .what.find("host's network") != std::string::npos);
+}
+
 TEST_CASE("the packaged sample is valid")
 {
 	SystemFiles files;

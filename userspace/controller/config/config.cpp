@@ -145,6 +145,7 @@ Result<ReadConfig> read_all(std::string_view yaml, const ClusterFlags &flags, Co
 			section.refuse("ports",
 				       "conflicts with bootstrap.data_interface: use one of the two");
 		read_dataplane(section, config.dataplane);
+		read_idle_dataplane(section, config);
 	});
 	for (const NatGroup &group : config.dataplane.nat.groups)
 		config.policy.nat_groups.push_back(group.name);

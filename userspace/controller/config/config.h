@@ -201,6 +201,8 @@ struct Config {
 	bool passes_requests = true;            // api.routing.enabled: to the leader; false: 421
 	std::uint32_t free_space_min_mib = 256; // below: client writes are refused
 	std::uint32_t kubernetes_grace_s = 300; // for which members outlast their source
+	std::uint32_t grant_idle_alias_s = 0,
+		      grant_sweep_alias_s = 0; // dataplane.dns_allowlist_*; 0: not set
 	PathsConfig paths;
 	std::optional<ClusterConfig> cluster;           // nullopt: standalone
 	std::optional<PublicationConfig> publication;   // only with `cluster`

@@ -1,5 +1,5 @@
 // Accepts the keys of the earlier Rust implementation that have no effect here, so that its files stay valid.
-// Each such key is validated and gets a warning.
+// Each such key gets a warning.
 #include "controller/config/config_sections.h"
 
 #include "base/text.h"
@@ -12,7 +12,7 @@ namespace neuwerk::daemon {
 namespace {
 
 constexpr std::uint32_t thread_limit_count = 1024;
-constexpr std::uint32_t period_limit_s = 86'400;
+constexpr std::uint32_t period_limit_s = 86'400, sweep_limit_s = 3600;
 
 struct IdleKey {
 	std::string_view path, why;
@@ -21,6 +21,11 @@ constexpr std::string_view own_threads = "neuwerkd chooses its thread count auto
 constexpr std::string_view no_polling = "Kubernetes sources follow a watch, without polling";
 constexpr std::string_view no_cloud = "this build has no cloud integration";
 constexpr std::string_view no_proxy = "Neuwerk is not an HTTP proxy: it filters packets on dataplane.ports";
+constexpr std::string_view no_overlay = "Neuwerk terminates no overlay";
+constexpr std::string_view host_network =
+	"the host's network configuration gives the data ports their addresses";
+constexpr std::string_view growing_table = "the flow table grows by itself, up to dataplane.flow_lines_max";
+constexpr std::string_view other_engine = "it tunes the packet engine of the earlier implementation";
 constexpr IdleKey idle_keys[] = {
 	{"runtime.controlplane_worker_threads", own_threads},
 	{"runtime.http_worker_threads", own_threads},
@@ -32,6 +37,15 @@ constexpr IdleKey idle_keys[] = {
 	{"integration.reconcile_interval_secs", no_cloud},
 	{"integration.membership.auto_evict_terminating", no_cloud},
 	{"integration.membership.stale_after_secs", no_cloud},
+	{"dataplane.encap_mtu", no_overlay},
+	{"dataplane.dhcp_timeout_secs", host_network},
+	{"dataplane.dhcp_retry_max", host_network},
+	{"dataplane.dhcp_lease_min_secs", host_network},
+	{"dataplane.flow_table_capacity", growing_table},
+	{"dataplane.nat_table_capacity", growing_table},
+	{"dataplane.syn_only_enabled", other_engine},
+	{"dataplane.detailed_observability", other_engine},
+	{"dpdk", other_engine},
 	{"listeners", no_proxy},
 	{"routes", no_proxy},
 	{"backends", no_proxy},
@@ -56,7 +70,32 @@ void read_number(ConfigReader &section, std::string_view key, std::uint32_t min,
 	section.number(key, unused, min, max);
 }
 
+// A node that ignored these keys would have no address, or would trust another gateway.
+void read_dpdk(ConfigReader &dpdk)
+{
+	for (const std::string &key : dpdk.keys()) {
+		if (key.starts_with("static_") || key.starts_with("dhcp_server_") || key == "gateway_mac" ||
+		    key == "port_mtu")
+			dpdk.refuse(key, "move this setting to the host's network configuration");
+		dpdk.pass_over(key);
+	}
+}
+
 } // namespace
+
+// Absent keys are not read, so that no error suggests them.
+void read_idle_dataplane(ConfigReader &dataplane, Config &config)
+{
+	for (const std::string &key : dataplane.keys())
+		if (key == "encap_mode")
+			read_only_choice(dataplane, key, "none", {"vxlan", "geneve"}, no_overlay);
+		else if (key == "dns_allowlist_idle_secs")
+			dataplane.number(key, config.grant_idle_alias_s, 2, period_limit_s);
+		else if (key == "dns_allowlist_gc_interval_secs")
+			dataplane.number(key, config.grant_sweep_alias_s, 1, sweep_limit_s);
+		else if (std::ranges::count(idle_keys, "dataplane." + key, &IdleKey::path) != 0)
+			dataplane.pass_over(key);
+}
 
 void read_idle_bootstrap(ConfigReader &bootstrap)
 {
@@ -69,6 +108,8 @@ void read_idle_sections(ConfigReader &top, Config &config)
 {
 	for (const char *key : {"listeners", "routes", "backends"})
 		top.pass_over(key);
+	if (top.has("dpdk"))
+		top.section("dpdk", read_dpdk);
 	top.section("runtime", [&](ConfigReader &runtime) {
 		read_number(runtime, "controlplane_worker_threads", 1, thread_limit_count);
 		read_number(runtime, "http_worker_threads", 1, thread_limit_count);

@@ -35,6 +35,7 @@ using SettleCluster = std::function<Result<>(Config &out)>;
 
 // These read the keys and whole sections that are accepted but have no effect.
 void read_idle_bootstrap(ConfigReader &bootstrap);
+void read_idle_dataplane(ConfigReader &dataplane, Config &config); // and two aliases of keys under `dns`
 void read_idle_integration(ConfigReader &integration);
 void read_idle_membership(ConfigReader &membership);
 void read_idle_sections(ConfigReader &top, Config &config); // and the one key of `runtime` that has an effect

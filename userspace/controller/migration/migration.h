@@ -37,6 +37,7 @@ struct Report {
 	std::string api_keyset_source; // local, generated, cluster-existing
 	bool http_ca_seeded = false;
 	bool intercept_ca_seeded = false;
+	std::vector<std::string> warnings; // They are not stored.
 };
 [[nodiscard]] std::string to_json(const Report &report);
 

@@ -53,6 +53,9 @@ TEST_CASE("a directory becomes records, and the report counts them")
 	      R"({"migrated":true,"skipped_reason":null,"policies_seeded":1,"service_accounts_seeded":2,)"
 	      R"("tokens_seeded":2,"integrations_seeded":1,"sso_providers_seeded":1,"api_keyset_source":"local",)"
 	      R"("http_ca_seeded":true,"intercept_ca_seeded":true})");
+	REQUIRE(report.warnings.size() == 2); // urlhaus was switched off.
+	CHECK(report.warnings[1].find("neuwerkctl feed add spamhaus_drop --url https://") !=
+	      std::string::npos);
 	CHECK(old.contents() == before);
 	CHECK(node.get("policy/state") == R"({"default_policy":"deny","source_groups":[]})");
 	CHECK(node.get("http/ca/cert") == before.at(old.path("http-tls/ca.crt")));

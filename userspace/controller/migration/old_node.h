@@ -43,7 +43,7 @@ public:
 		write_secrets();
 		write("settings/performance-mode.json", R"({"enabled":false})");
 		write("settings/threat-intel.json",
-		      R"({"enabled":true,"alert_threshold":"low","baseline_feeds":{},"remote_enrichment":{}})");
+		      R"({"enabled":true,"alert_threshold":"low","baseline_feeds":{"urlhaus":{"enabled":false}},"remote_enrichment":{}})");
 		write("settings/threat-intel-silences.json",
 		      R"({"items":[{"id":"s1","kind":"exact","indicator_type":"ip","value":"198.51.100.7",)"
 		      R"("reason":null,"created_at":1700000000,"created_by":null}]})");

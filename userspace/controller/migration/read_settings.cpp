@@ -27,11 +27,32 @@ Result<> read_performance_mode(Reading &reading)
 	return {};
 }
 
+// The earlier implementation downloads these unless its settings say otherwise.
+void warn_of_stopped_feeds(const json::value &settings, Report &report)
+{
+	constexpr std::pair<std::string_view, std::string_view> feeds[] = {
+		{"threatfox", "https://threatfox.abuse.ch/export/json/recent/"},
+		{"urlhaus", "https://urlhaus.abuse.ch/downloads/text_recent/"},
+		{"spamhaus_drop", "https://www.spamhaus.org/drop/drop_v4.json"}};
+	const auto is_off = [&](const std::string &pointer) {
+		json::error_code error;
+		const json::value *enabled = settings.find_pointer(pointer, error);
+		return enabled && *enabled == false;
+	};
+	for (const auto &[name, url] : feeds)
+		if (!is_off("/enabled") && !is_off(text("/baseline_feeds/", name, "/enabled")))
+			report.warnings.push_back(
+				text("the threat feed ", name,
+				     " stops. Read its publisher's terms, then run: neuwerkctl feed add ",
+				     name, " --url ", url));
+}
+
 Result<> read_threat_intel(Reading &reading)
 {
 	const auto file = reading.directory.object("settings/threat-intel.json");
 	if (!file)
 		return tl::unexpected(file.error());
+	warn_of_stopped_feeds(*file ? (*file)->content : json::object(), reading.plan.report);
 	if (!*file)
 		return {};
 	const auto settings = api::threat_intel_of(json::serialize((*file)->content));

@@ -139,6 +139,12 @@ void read_fabric(ConfigReader &dns, Config &config)
 void read_dns(ConfigReader &top, Config &config)
 {
 	DnsConfig &out = config.of<DnsConfig>();
+	if (config.grant_sweep_alias_s != 0)
+		out.sweep_period_s = config.grant_sweep_alias_s;
+	if (config.grant_idle_alias_s != 0) {
+		out.idle_s = config.grant_idle_alias_s;
+		out.sweep_period_s = std::min(out.sweep_period_s, out.idle_s / 2);
+	}
 	top.section("dns", [&](ConfigReader &dns) {
 		read_proxy(dns, out.proxy);
 		read_items(dns, "bind", address_limit_count, out.bind,

@@ -51,8 +51,9 @@ void explain_dns(ConfigPage &page, const Config &config)
 	page.line("dns.client_queries_per_second", text(proxy.client_queries_per_second));
 	page.line("dns.cache_mib", text(proxy.cache_mib));
 	page.line("dns.serve_stale_secs", text(proxy.serve_stale_s));
-	page.line("dns.grant_idle_secs", text(dns.idle_s));
-	page.line("dns.grant_sweep_secs", text(dns.sweep_period_s));
+	page.line("dns.grant_idle_secs", text(dns.idle_s), {"dataplane.dns_allowlist_idle_secs"});
+	page.line("dns.grant_sweep_secs", text(dns.sweep_period_s),
+		  {"dataplane.dns_allowlist_gc_interval_secs"});
 	page.line("dns.grant_refresh_secs", text(dns.refresh_s));
 	page.line("dns.domains", domain_list(proxy));
 	page.line("dns.redirect", yaml_boolean(dns.resolvers.redirects_dns));

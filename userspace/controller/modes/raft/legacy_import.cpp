@@ -50,6 +50,8 @@ Result<> import_legacy_state(Context &context, ClusterNode &node, const PolicyCo
 		log::info(text("migration skipped: ", *report->skipped_reason));
 	if (report->migrated)
 		log::info(text("migration: took over ", config.paths.state, ": ", to_json(*report)));
+	for (const std::string &warning : report->warnings)
+		log::warning("migration: " + warning);
 	return {};
 }
 
