@@ -148,10 +148,13 @@ public:
 	{
 		const std::uint64_t reader = ++reader_count_;
 		deps_.outbox.repeat_queries();
-		while (reader == reader_count_ && !context->IsCancelled())
-			if (const v1::ProxyBatch batch = deps_.outbox.take(batch_period);
-			    batch.ByteSizeLong() != 0 && !writer->Write(batch))
+		const auto is_current = [&] { return reader == reader_count_ && !context->IsCancelled(); };
+		while (is_current())
+			if (v1::ProxyBatch batch = deps_.outbox.take(batch_period);
+			    batch.ByteSizeLong() != 0 && !(is_current() && writer->Write(batch))) {
+				deps_.outbox.put_back(std::move(batch));
 				break;
+			}
 		return grpc::Status::OK;
 	}
 

@@ -172,6 +172,8 @@ void Outbox::resolve(const Address &client, const std::string &name, Dependencie
 v1::ProxyBatch Outbox::take(Duration wait)
 {
 	std::unique_lock lock(mutex_);
+	if (unsent_.ByteSizeLong() != 0)
+		return std::exchange(unsent_, {});
 	has_work_.wait_for(lock, wait, [this] {
 		return sent_id_ != last_id_ || requests_.size() >= request_batch_count;
 	});
@@ -192,6 +194,14 @@ v1::ProxyBatch Outbox::take(Duration wait)
 		query.set_name(bounded_text(each->second.name));
 	}
 	return std::exchange(batch_, {});
+}
+
+void Outbox::put_back(v1::ProxyBatch batch)
+{
+	const std::scoped_lock lock(mutex_);
+	batch.clear_queries();
+	sent_id_ = 0;
+	unsent_.MergeFrom(batch);
 }
 
 void Outbox::answer(const v1::ProxyAnswer &answer)

@@ -36,6 +36,7 @@ public:
 
 	// Returns everything collected, after `wait` or as soon as there is a query or a full batch.
 	[[nodiscard]] v1::ProxyBatch take(Duration wait);
+	void put_back(v1::ProxyBatch batch); // Its reader has gone, so the next take() returns it.
 	void answer(const v1::ProxyAnswer &answer);
 	// Makes the next batch repeat the unanswered queries, for a new reader.
 	void repeat_queries();
@@ -57,7 +58,7 @@ private:
 	const sets::SetTables sets_;
 	mutable std::mutex mutex_; // for the members below
 	std::condition_variable has_work_;
-	v1::ProxyBatch batch_;
+	v1::ProxyBatch batch_, unsent_;
 	std::deque<v1::ProxyRequest> requests_;
 	std::map<Rule, std::uint64_t> hits_;
 	std::map<std::uint64_t, Query> queries_; // by id, which ascends with time
