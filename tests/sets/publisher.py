@@ -21,6 +21,7 @@ http {{ access_log {folder}/access.log; gzip on; gzip_types *; server {{
     listen {address}:{port}; root {folder}/lists;
     location = /page {{ try_files /page-$arg_next =404; }}
     location = /collections/1/objects/ {{ if ($arg_limit = "") {{ return 500; }} try_files /page-$arg_next =404; }}
+    location = /dated {{ add_header X-TAXII-Date-Added-Last second; try_files /dated-$arg_added_after =404; }}
     location = /keyed {{ if ($http_auth_key != "open sesame") {{ return 401; }} }}
     location = /moved {{ return 301 /list; }}
     location / {{

@@ -123,7 +123,9 @@ class Feeds(SetsTest):
         for page, last in (("", 1), ("second", 2)):
             indicator = {"type": "indicator", "id": f"indicator--{last}", "pattern_type": "stix", "pattern": f"[ipv4-addr:value = '192.0.2.{last}']"}
             self.publisher.put(f"page-{page}", json.dumps({"more": not page, "next": "second", "objects": [indicator]}))
-        self.assertEqual(self.appliance.ctl("feed", "add", "paged", "--url", url.replace("list", "page"))["enforced"]["networks"], 2)
+            self.publisher.put(f"dated-{page}", json.dumps({"more": not page, "objects": [indicator]}))
+        for name in ("page", "dated"):
+            self.assertEqual(self.appliance.ctl("feed", "add", name, "--url", url.replace("list", name))["enforced"]["networks"], 2)
         collection = self.appliance.ctl("feed", "add", "taxii", "--url", url.replace("list", "collections/1/objects/"))
         self.assertEqual(collection["enforced"]["networks"], 2)
 
