@@ -101,10 +101,9 @@ bool may_intercept(const Rules::Rule &rule, const Connection &connection)
 
 // An audited rule cannot decide on what it cannot read, because its refusal would be an allow. That refusal
 // is reported if the later rules allow.
-Verdict with_audited(Verdict verdict, const std::optional<Verdict> &skipped)
+Verdict with_audited(const Verdict &verdict, const std::optional<Verdict> &skipped)
 {
-	return skipped && verdict.step == Step::allow && !verdict.is_audited() ? *skipped
-									       : std::move(verdict);
+	return skipped && verdict.step == Step::allow && !verdict.is_audited() ? *skipped : verdict;
 }
 
 bool names_upgrade(const model::Tls &tls)
