@@ -10,7 +10,7 @@ from typing import Any, Self
 
 from lab.appliance import Appliance, Process, eventually
 from lab.dns_proxy import NamesTest
-from lab.hosts import Host, TcpServer
+from lab.hosts import APPLIANCE, CLIENT, Host, TcpServer
 
 Json = dict[str, Any]
 PORT, CUTTING_PORT = 8070, 8071
@@ -84,6 +84,18 @@ def following(feed: str, action: str = "allow") -> Json:
     """Returns a policy whose only exception to its default is the content of a feed."""
     return with_sets([{"id": "listed", "feeds": [feed]}], {"id": "listed", "action": action, "match": {"dst_sets": ["listed"]}},
                      default="deny" if action == "allow" else "allow")
+
+
+def guarding(feed: str) -> Json:
+    """Returns a policy that allows connections to the feed, and closes a port forward to it."""
+    return following(feed) | {"inbound": [{"id": "listed", "action": "deny", "from_sets": ["listed"]},
+                                          {"id": "web", "from": ["any"], "proto": "tcp", "ports": [80], "forward_to": CLIENT}]}
+
+
+def await_forward(node: Appliance, allowed: str, denied: str) -> None:
+    def rule_for(source: str) -> str:
+        return str(node.ctl("explain", "--from", source, "--to", APPLIANCE, "--proto", "tcp", "--dport", "80")["rule"])
+    eventually(lambda: (rule_for(allowed), rule_for(denied)) == ("web", "listed"), f"the port forward is closed to {denied}")
 
 
 def upload(appliance: Appliance, name: str, content: str, *words: str) -> Json:

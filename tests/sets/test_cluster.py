@@ -11,7 +11,7 @@ from lab.fleet import WEB, FleetTest, Machine, leader_of
 from lab.hosts import Host, TcpServer, answer_lines
 from lab.leaderless import PORT, Knots, await_equal
 from lab.traffic import Pings
-from publisher import Publisher, check_of, following, open_public_networks, upload
+from publisher import Publisher, await_forward, check_of, following, guarding, open_public_networks, upload
 
 SWITCH = "192.168.100.1"
 MANY = "".join(f"{number % 100 + 11}.{number // 100}.0.1\n" for number in range(20_000))
@@ -63,12 +63,13 @@ class Leaderless(unittest.TestCase):
         publisher = self.enterContext(Publisher(Host(cluster.switch), SWITCH))
         open_public_networks(third)
         self.addCleanup(TcpServer(third.internet, WEB, answer_lines).close)
-        first.ctl("feed", "add", "partners", "--interval", "1s", "--url", publisher.put("partners", MANY + "192.0.2.1\n"))
+        first.ctl("feed", "add", "partners", "--include-subdomains", "--interval", "1s", "--url", publisher.put("partners", MANY + "192.0.2.1\n"))
         eventually(lambda: second.ctl("feed", "list"), "another member has the feed")
-        second.apply(following("partners"))
+        second.apply(guarding("partners"))
         await_only(third, "192.0.2.1", "192.0.2.2")
         publisher.put("partners", MANY + "192.0.2.2\n")
         await_only(third, "192.0.2.2", "192.0.2.1")
+        await_forward(third, "192.0.2.1", "192.0.2.2")
         self.assertEqual({address for address, _ in publisher.requests("partners")}, {first.address})
 
 
@@ -80,8 +81,8 @@ class Propagation(FleetTest):
         open_public_networks(node)
         leader = leader_of(members)
         follower = next(each for each in members if each is not leader)
-        follower.ctl("feed", "add", "partners", "--interval", "1s", "--url", publisher.put("partners", MANY + "192.0.2.1\n"))
-        version = leader.push(following("partners"))
+        follower.ctl("feed", "add", "partners", "--include-subdomains", "--interval", "1s", "--url", publisher.put("partners", MANY + "192.0.2.1\n"))
+        version = leader.push(guarding("partners"))
         await_only(node, "192.0.2.1", "192.0.2.2")
         before = received_bytes(node)
         publisher.put("partners", MANY + "192.0.2.2\n")
@@ -102,6 +103,7 @@ class Propagation(FleetTest):
         node.stop()
         node.reboot()
         await_only(node.up(), "192.0.2.3", "192.0.2.2")
+        await_forward(node, "192.0.2.2", "192.0.2.3")
         self.assertTrue(check_of(node, "sets")["ok"])
 
     def test_a_data_plane_keeps_its_policy_until_the_feeds_of_the_next_one_arrive(self) -> None:

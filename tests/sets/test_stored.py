@@ -10,7 +10,7 @@ from pathlib import Path
 from lab.appliance import Appliance, eventually, main
 from lab.dns_proxy import SHUT_S, WEB, reaches
 from lab.hosts import TcpServer, answer_lines
-from publisher import following, open_public_networks, upload
+from publisher import await_forward, guarding, open_public_networks, upload
 
 FIXTURE = Path(__file__).with_name("format-1.tar.xz")
 LISTED, OTHER = "192.0.2.1", "192.0.2.2"
@@ -26,8 +26,8 @@ def serving() -> Iterator[Appliance]:
 def record(path: str) -> None:
     with serving() as appliance:
         appliance.start()
-        upload(appliance, "partners", f"{LISTED}\nwww.partner.example\n", "--threat", "low")
-        appliance.apply(following("partners"))
+        upload(appliance, "partners", f"{LISTED}\nwww.partner.example\n", "--threat", "low", "--include-subdomains")
+        appliance.apply(guarding("partners"))
         eventually(lambda: reaches(appliance.client, LISTED) and appliance.ctl("threat", "list")["items"], "a finding")
         appliance.stop()
         with tarfile.open(path, "w:xz") as archive:
@@ -50,7 +50,15 @@ class Stored(unittest.TestCase):
         self.appliance.start()
         self.assertEqual([each["indicator"] for each in self.appliance.ctl("threat", "list")["items"]], [LISTED])
         self.assertEqual(self.appliance.ctl("feed", "show", "partners")["enforced"]["hostnames"], 1)
+        self.assertFalse(self.appliance.ctl("feed", "show", "partners")["include_subdomains"])
         self.assert_enforced()
+
+    def test_the_records_of_feature_level_7_keep_their_meaning(self) -> None:
+        shutil.rmtree(self.state / "store")
+        shutil.unpack_archive(FIXTURE.with_name("level-7.tar.xz"), self.state)
+        self.appliance.start()
+        self.assertTrue(self.appliance.ctl("feed", "show", "partners")["include_subdomains"])
+        await_forward(self.appliance, OTHER, LISTED)
 
     def test_the_cache_is_enforced_while_the_store_is_damaged(self) -> None:
         (self.state / "store/state.db").write_bytes(b"x" * 8192)
