@@ -41,7 +41,7 @@ nw_fuzz(config SOURCES ${config_sources} ${config_parts} LINK nw_policy nw_crypt
 set(http_parts api/handling/body api/http/http api/http/request_reader api/http/response_writer api/http/router
 	api/http/placement api/http/ui_page api/http/uri store/identity/credentials)
 list(TRANSFORM http_parts REPLACE "(.+)" "${CMAKE_SOURCE_DIR}/userspace/\\1.cpp")
-nw_fuzz(http SOURCES ${http_parts} LINK nw_base boost_json)
+nw_fuzz(http SOURCES ${http_parts} LINK nw_base nw_console boost_json)
 # Tokens and keys without the Store that keeps them.
 set(jwt_parts store/identity/token store/identity/keyset store/identity/credentials)
 list(TRANSFORM jwt_parts REPLACE "(.+)" "${CMAKE_SOURCE_DIR}/userspace/\\1.cpp")
