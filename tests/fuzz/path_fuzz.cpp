@@ -46,7 +46,8 @@ Sums sums_of(const nw_packet &packet)
 	const auto *ip = reinterpret_cast<const __u8 *>(packet.ip);
 	const __u32 addresses =
 		sum_of(ip + offsetof(nw_wire_ipv4, source_be), 8, ip[9] + static_cast<__u32>(bytes));
-	return {sum_of(ip, header_bytes, 0), sum_of(ip + header_bytes, bytes, packet.icmp ? 0 : addresses),
+	return {sum_of(ip, header_bytes, 0),
+		sum_of(ip + header_bytes, bytes, packet.tcp || packet.udp ? addresses : 0),
 		!packet.udp || packet.udp->checksum_be};
 }
 
@@ -130,7 +131,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t *data, std::size_t size
 		return 0;
 	}
 	require(packet.ip_bytes <= frame_bytes);
-	require(!!packet.tcp + !!packet.udp + !!packet.icmp == 1);
+	require(!!packet.tcp + !!packet.udp + !!packet.icmp + nw_is_tunnel(packet.tuple.protocol) == 1);
 	if (packet.is_ipv6) {
 		check_ipv6(packet);
 		return 0;
