@@ -278,7 +278,7 @@ Verdict Selection::evaluate_reading(const Server &server, Exchange &exchange) co
 			missed = missed || rule->denies ? missed : &each;
 		}
 		if (verdict)
-			return with_audited(std::move(*verdict), skipped);
+			return with_audited(*verdict, skipped);
 	}
 	return without_policy();
 }
