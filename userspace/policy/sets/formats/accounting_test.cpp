@@ -16,7 +16,7 @@ constexpr std::size_t listed_item_count = 400;
 
 struct ListShape {
 	std::string head;
-	std::vector<std::string> records; // `%` stands for the item.
+	std::vector<std::string> records; // The item replaces `%`.
 	std::string separator = "\n", tail = {};
 };
 

@@ -97,9 +97,16 @@ void read_adguard(std::string_view list, Collector &collector)
 {
 	std::vector<FilterRule> rules;
 	std::unordered_set<std::string> withdrawn;
+	const auto keep = [&](FilterRule rule) {
+		if (rules.size() == entry_limit_count)
+			return collector.refuse(text("it has more than ", entry_limit_count, " rules"));
+		rule.position = collector.position;
+		if (rule.is_withdrawal)
+			withdrawn.insert(rule.identity());
+		rules.push_back(std::move(rule));
+	};
 	const TakeName take = [&](std::string_view item, bool is_exception) {
-		if (rules.size() <= entry_limit_count)
-			rules.push_back({lower(item), collector.position, is_exception});
+		keep({.item = lower(item), .is_exception = is_exception});
 	};
 	for_each_line(list, collector.position, [&](std::string_view line) {
 		line = trimmed(line);
@@ -112,12 +119,7 @@ void read_adguard(std::string_view list, Collector &collector)
 			return take(plain_item(line), false);
 		if (!rule)
 			return collector.skip(text(quoted(line), " does not name a whole host"));
-		if (rules.size() >= entry_limit_count)
-			return collector.refuse(text("it has more than ", entry_limit_count, " rules"));
-		rule->position = collector.position;
-		if (rule->is_withdrawal)
-			withdrawn.insert(rule->identity());
-		rules.push_back(std::move(*rule));
+		keep(std::move(*rule));
 	});
 	std::unordered_map<std::string, int> ranks;
 	for (const FilterRule &rule : rules)
