@@ -22,7 +22,7 @@ LINES, PLAIN, FORWARDED = 7000, 7001, 2080
 POLICY = document(rule("name", "allow", hosts=[NAME], dst_ports=[HTTP, HTTPS]), tls_rule("sni", ports=[HTTPS12], sni=[NAME]),
                   rule("ports", "allow", proto=["tcp", "udp"], dst_ports=[LINES, PLAIN]))
 POLICY["inbound"] = [{"id": "in", "from": ["any"], "proto": "tcp", "ports": [FORWARDED], "forward_to": f"{CLIENT}:{LINES}"}]
-BUSY_PERIOD_S = 0.05
+BUSY_PERIOD_S, KEEPALIVE_PERIOD_S = 0.05, 4
 
 
 class Repeater(threading.Thread):
@@ -79,9 +79,13 @@ class Traffic(contextlib.ExitStack):
                       "ipv6": (ipv6.FAR, PLAIN)}[kind])
         return self._trust.wrap_socket(made, server_hostname=NAME) if kind.startswith("tls") else made
 
-    def open(self, kind: str) -> Callable[[], None]:
+    def open(self, kind: str, sends_keepalives: bool = False) -> Callable[[], None]:
         """Returns a round trip, which fails if the server sees another address or port than at first."""
         made = self.enter_context(self._connect(kind))
+        if sends_keepalives:
+            made.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+            for option in (socket.TCP_KEEPIDLE, socket.TCP_KEEPINTVL):
+                made.setsockopt(socket.IPPROTO_TCP, option, KEEPALIVE_PERIOD_S)
 
         def round_trip() -> object:
             if kind == "udp":

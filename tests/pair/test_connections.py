@@ -37,7 +37,8 @@ class PairTest(unittest.TestCase):
 class PowerLoss(PairTest):
     def test_connections_survive_it_and_the_failback(self):
         young = []
-        opener = Repeater(lambda: young.append((self.traffic.open("tcp"), time.monotonic())), 0.005)
+        # A client whose request was acknowledged sends no other segment that a reset could answer.
+        opener = Repeater(lambda: young.append((self.traffic.open("tcp", sends_keepalives=True), time.monotonic())), 0.005)
         time.sleep(YOUNG_S + 0.5)
         cut = time.monotonic()
         self.pair.connect(self.first, False)
