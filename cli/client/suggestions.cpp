@@ -66,8 +66,11 @@ std::string render_suggestions(const Json &answer)
 	if (!answer["unused"].items().empty())
 		out += text("\nUnused rules:\n",
 			    render_rule_hits(answer["unused"], answer["unused_total"].number()));
-	if (std::ranges::any_of(answer["unused"].items(),
-				[](const Json &rule) { return rule["action"].text() == "deny"; }))
+	if (std::ranges::any_of(answer["unused"].items(), [](const Json &rule) {
+		    return rule["action"].text() +
+				   (rule["enabled"].text() == Json(false).text() ? " (disabled)" : "") ==
+			   "deny";
+	    }))
 		out += "An unused deny rule still protects: no client has tried what it denies.\n";
 	return has_rules ? out + "\nNothing was changed. --document prints the whole policy with these rules "
 				 "and tests.\n"
@@ -84,7 +87,9 @@ std::string render_rule_hits(const Json &rules, std::uint64_t total)
 {
 	Table table({"GROUP", "RULE", "ACTION", "HITS", "LAST USED", "COUNTED SINCE"});
 	for (const Json &rule : rules.items())
-		table.add({rule["group"].text(), rule["rule"].text(), rule["action"].text(),
+		table.add({rule["group"].text(), rule["rule"].text(),
+			   rule["action"].text() +
+				   (rule["enabled"].text() == Json(false).text() ? " (disabled)" : ""),
 			   rule["hits"].text(), time_or(rule["last_used"], "never"),
 			   time_or(rule["counted_since"], "-")});
 	return total == 0 ? "no matching rules\n" : table.text() + omitted_rows(rules.items().size(), total);

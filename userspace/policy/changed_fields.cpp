@@ -80,6 +80,8 @@ void add_changed_sets(std::span<const model::NamedSet> from, std::span<const mod
 	std::map<std::string, std::array<Items, 2>> fields;
 	for (const bool is_new : {false, true})
 		for (const model::NamedSet &set : is_new ? to : from) {
+			if (set.is_disabled)
+				continue;
 			fields[text("sets.", set.id, ".feeds")][is_new].insert(set.feeds.begin(),
 									       set.feeds.end());
 			Items &entries = fields[text("sets.", set.id, ".entries")][is_new];
@@ -124,7 +126,8 @@ void add_changed_fields(const model::SourceGroup &from, const model::SourceGroup
 						  .default_action = group.default_action,
 						  .denies_threats = group.denies_threats,
 						  .default_rejects = group.default_rejects,
-						  .takes_any_resolver = group.takes_any_resolver});
+						  .takes_any_resolver = group.takes_any_resolver,
+						  .is_disabled = group.is_disabled});
 	};
 	Comparison(path, out).run(without_rules(from), without_rules(to), "");
 }

@@ -104,8 +104,8 @@ bool same_but_for_place(const model::InboundRule &a, const model::InboundRule &b
 bool same_but_for_place(const model::SourceGroup &a, const model::SourceGroup &b)
 {
 	return a.mode == b.mode && a.default_action == b.default_action && a.sources == b.sources &&
-	       a.denies_threats == b.denies_threats && a.takes_any_resolver == b.takes_any_resolver &&
-	       a.default_rejects == b.default_rejects;
+	       a.denies_threats == b.denies_threats && a.is_disabled == b.is_disabled &&
+	       a.takes_any_resolver == b.takes_any_resolver && a.default_rejects == b.default_rejects;
 }
 
 template <typename T, typename Visit>

@@ -256,3 +256,30 @@ tests:
 	CHECK(Site(text("inbound: [{id: a, action: deny, from: [any], to: [10.0.0.5]}, ", web, ']'))
 		      .warns("public address"));
 }
+
+TEST_CASE("disabled sets, groups, rules and port forwards match nothing")
+{
+	const Site site(R"(
+sets: [{id: s, enabled: false, entries: [192.0.2.1]}]
+source_groups:
+  - {id: all, enabled: false, mode: enforce, sources: {cidrs: [10.0.0.0/24]}, default_action: allow}
+  - id: lan
+    mode: enforce
+    sources: {cidrs: [10.0.0.0/24]}
+    rules:
+      - {id: open, enabled: false, expires: 2099-01-01, action: allow, match: {}}
+      - {id: shut, enabled: false, action: deny, match: {}}
+      - {id: set, action: allow, match: {dst_sets: [s]}}
+      - {id: web, enabled: true, action: allow, match: {proto: tcp, dst_ports: [80]}}
+inbound:
+  - {id: old, enabled: false, from: [any], proto: tcp, ports: [22], forward_to: 10.0.0.5}
+  - {id: new, from: [any], proto: tcp, ports: [22], forward_to: 10.0.0.6}
+tests:
+  - {from: 10.0.0.2, to: 192.0.2.1, proto: tcp, dport: 25, expect: deny}
+  - {from: 10.0.0.2, to: 192.0.2.1, proto: tcp, dport: 80, expect: allow, rule: web}
+  - {from: 192.0.2.9, to: 203.0.113.1, proto: tcp, dport: 22, expect: allow, forward_to: 10.0.0.6}
+)");
+	CHECK(site.failures() == "");
+	CHECK(policy::parse(policy::to_json(site.accepted.policy), policy::Syntax::json).value() ==
+	      site.accepted.policy);
+}

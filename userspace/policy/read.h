@@ -28,6 +28,7 @@ void read_tests(Reading &reading, Object &document, std::vector<model::PolicyTes
 [[nodiscard]] model::Action read_action(Reading &reading, std::string_view code, std::string_view word,
 					const Path &path, bool &rejects);
 [[nodiscard]] bool read_flag(Reading &reading, Object &object, std::string_view key);
+[[nodiscard]] bool read_disabled(Reading &reading, Object &object);
 [[nodiscard]] std::vector<model::PortRange> read_ports(Reading &reading, Object &object,
 						       std::string_view key);
 void read_protocols(Reading &reading, Object &object, model::Match &match);

@@ -125,6 +125,8 @@ model::InboundRule read_inbound_rule(Reading &reading, const Node &node, const P
 	if (rule.denies && rule.target)
 		reading.fail(inbound_code, object.path("forward_to"), "a deny rule forwards nothing");
 	rule.expires_s = read_expiry(reading, object);
+	if (read_disabled(reading, object))
+		rule.expires_s = model::disabled_s;
 	read_inbound_addresses(reading, object, rule);
 	read_inbound_services(reading, object, rule);
 	if (rule.target)

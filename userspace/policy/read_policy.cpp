@@ -84,6 +84,7 @@ model::SourceGroup read_group(Reading &reading, const Node &node, const Path &pa
 		reading.fail("E_ACTION", object.path("threat_action"),
 			     text(quoted(*threat_action), " is not alert or deny"));
 	group.takes_any_resolver = read_flag(reading, object, "any_resolver");
+	group.is_disabled = read_disabled(reading, object);
 	constexpr std::string_view others[] = {"description", "priority",
 					       "rules"}; // empty, they mean what they say
 	object.check_empty(others);
@@ -173,6 +174,8 @@ model::Rule read_rule(Reading &reading, const Node &node, const Path &path, std:
 	const auto mode = object.optional_text("mode");
 	rule.mode = mode ? as_mode(reading, *mode, object.path("mode")) : inherited.mode;
 	rule.expires_s = read_expiry(reading, object);
+	if (read_disabled(reading, object))
+		rule.expires_s = model::disabled_s;
 	if (const Node *match = object.find_required("match")) {
 		rule.match = read_match(reading, *match, object.path("match"));
 		if (rule.action == model::Action::allow && rule.match.destinations.empty() &&
@@ -209,6 +212,11 @@ bool read_flag(Reading &reading, Object &object, std::string_view key)
 	if (node && !is_boolean)
 		reading.fail("E_JSON", object.path(key), "expected true or false, without quotes");
 	return is_boolean && node->integer() != 0;
+}
+
+bool read_disabled(Reading &reading, Object &object)
+{
+	return object.find("enabled") && !read_flag(reading, object, "enabled");
 }
 
 model::Policy read_policy(Reading &reading, const Node &document, model::Action default_if_absent)

@@ -78,6 +78,7 @@ model::NamedSet read_set(Reading &reading, const Node &node, const Path &path)
 	if (const Node *id = object.find_required("id"))
 		set.id = as_set_id(reading, *id, object.path("id"));
 	(void)object.optional_text("description");
+	set.is_disabled = read_disabled(reading, object);
 	set.feeds = read_set_ids(reading, object, "feeds");
 	object.each("entries", [&](const Node &item, const Path &at) {
 		const bool is_port =

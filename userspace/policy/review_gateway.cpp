@@ -74,6 +74,8 @@ void add_inbound_warnings(const model::Policy &policy, const CompiledPolicy &com
 	for (std::size_t i = 0; i < policy.inbound.size(); i++) {
 		const model::InboundRule &rule = policy.inbound[i];
 		const std::string path = text("inbound[", i, ']');
+		if (rule.expires_s == model::disabled_s)
+			continue;
 		if (compiled.resolved() && rule.expires_s <= compiled.resolved()->from_s)
 			out.push_back({path + ".expires",
 				       text("the rule expired at ", format_time_s(rule.expires_s),

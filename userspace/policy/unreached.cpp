@@ -36,7 +36,7 @@ std::vector<Warning> unreached(const model::Policy &policy, const CompiledPolicy
 			    (compiled.tables().gateway->internal.empty() || rule.mode == model::Mode::audit))
 				continue;
 			if (decides || !selects_packets(group.rules[r].match) || uses_sets(group.rules[r]) ||
-			    group.sources.prefixes.empty())
+			    group.sources.prefixes.empty() || group.is_disabled)
 				continue;
 			warnings.push_back(unreached_warning(g, r, group.rules[r].id));
 		}

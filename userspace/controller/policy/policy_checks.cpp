@@ -21,6 +21,7 @@ std::vector<policy::Warning> expired_rules(const model::Policy &policy,
 	for (std::size_t g = 0; compiled.resolved() && g < policy.source_groups.size(); g++)
 		for (std::size_t r = 0; r < policy.source_groups[g].rules.size(); r++)
 			if (const model::Rule &rule = policy.source_groups[g].rules[r];
+			    rule.expires_s != model::disabled_s &&
 			    rule.expires_s <= compiled.resolved()->from_s)
 				warnings.push_back(
 					{text("source_groups[", g, "].rules[", r, "].expires"),
@@ -131,6 +132,14 @@ bool needs_list_options_level(const model::Policy &policy)
 			       return !set.feeds.empty() && std::ranges::count(rule.source_sets, set.id) != 0;
 		       });
 	});
+}
+
+bool has_disabled_parts(const model::Policy &policy)
+{
+	constexpr auto is_disabled = [](const auto &rule) { return rule.expires_s == model::disabled_s; };
+	return policy::has_rule(policy, is_disabled) || std::ranges::any_of(policy.inbound, is_disabled) ||
+	       std::ranges::any_of(policy.source_groups, &model::SourceGroup::is_disabled) ||
+	       std::ranges::any_of(policy.sets, &model::NamedSet::is_disabled);
 }
 
 std::vector<std::string> texts_of(const std::vector<policy::Warning> &warnings)

@@ -19,5 +19,6 @@ void add_findings(std::vector<std::string> &warnings, const model::Policy &polic
 [[nodiscard]] bool needs_gateway_level(const model::Rule &rule);
 [[nodiscard]] bool needs_gateway_level(const model::Policy &policy);
 [[nodiscard]] bool needs_list_options_level(const model::Policy &policy);
+[[nodiscard]] bool has_disabled_parts(const model::Policy &policy);
 
 } // namespace neuwerk::daemon

@@ -54,6 +54,27 @@ TEST_CASE_FIXTURE(ControllerFixture,
 	CHECK(write(deny).value().record.document.find(R"("action":"deny")") != std::string::npos);
 }
 
+TEST_CASE_FIXTURE(ControllerFixture, "enabled: false waits for older members, and causes no warning")
+{
+	start();
+	const std::string group =
+		R"({"source_groups":[{"id":"g","mode":"enforce","sources":{"cidrs":["10.0.0.0/24"]},)";
+	for (const std::string &document :
+	     {group + R"("enabled":false,"rules":[{"id":"r","action":"allow","match":{"dst_ips":["192.0.2.1"]}}]}]})",
+	      group + R"("rules":[{"id":"r","enabled":false,"action":"allow","match":{"dst_ips":["192.0.2.1"]}}]}]})",
+	      group + R"("rules":[]}],"inbound":[{"id":"no","enabled":false,"action":"deny","from":["192.0.2.1"]}]})",
+	      group + R"("rules":[]}],"inbound":[],"sets":[{"id":"s","enabled":false,"entries":["192.0.2.1"]}]})"}) {
+		repository.members_level = state::policy_enabled_version - 1;
+		CHECK_FALSE(write(document));
+		repository.members_level++;
+		for (const auto written = write(document).value();
+		     const std::string &warning : written.warnings)
+			CHECK_MESSAGE((warning.find("expired") & warning.find("no packet")) ==
+					      std::string::npos,
+				      warning);
+	}
+}
+
 TEST_CASE_FIXTURE(ControllerFixture,
 		  "a client that omits inbound keeps the rules, and an empty list removes them")
 {

@@ -74,6 +74,9 @@ Result<> check_member_support(const PolicyRepository &repository, const model::P
 		return fail(
 			ErrorKind::conflict,
 			"upgrade the remaining members first: their inbound rules cannot deny or use feeds");
+	if (has_disabled_parts(written) && !repository.takes_level(state::policy_enabled_version))
+		return fail(ErrorKind::conflict,
+			    "upgrade the remaining members first: they would ignore enabled: false");
 	return {};
 }
 

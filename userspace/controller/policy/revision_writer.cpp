@@ -366,6 +366,22 @@ Result<PolicyWritten> RevisionWriter::force_rollback(const PolicyRecord &next)
 	return result_of(next);
 }
 
+// Several administrators can have changes under one confirmation.
+std::vector<std::string> RevisionWriter::rollback_warnings() const
+{
+	std::vector<std::string> warnings;
+	const std::optional<Confirmation> &pending = current_.state.confirmation;
+	if (!pending || !current_.repository)
+		return warnings;
+	for (const PolicyRecord &record :
+	     current_.repository->history().value_or(std::vector<PolicyRecord>()))
+		if (record.revision > pending->previous_revision)
+			warnings.push_back(text("the rollback removes the unconfirmed revision ",
+						record.revision, " by ", record.author,
+						record.message.empty() ? "" : ": ", record.message));
+	return warnings;
+}
+
 void RevisionWriter::roll_back_unconfirmed()
 {
 	if (!current_.state.confirmation || deps_.now_ms() < current_.state.confirmation->deadline_ms ||
@@ -373,6 +389,7 @@ void RevisionWriter::roll_back_unconfirmed()
 		return;
 	const Confirmation over = *current_.state.confirmation;
 	confirmation_retry_.postpone(deps_.clock);
+	const std::vector<std::string> removed = rollback_warnings();
 	const auto previous = record_at(over.previous_revision);
 	const auto returned =
 		previous ? force_rollback(restoring(*previous, daemon_author,
@@ -389,6 +406,7 @@ void RevisionWriter::roll_back_unconfirmed()
 	}
 	confirmation_retry_ = {};
 	log::warning(returned->record.message);
+	std::ranges::for_each(removed, log::warning);
 }
 
 Result<PolicyWritten> RevisionWriter::roll_back(std::uint64_t revision, const std::string &author,
@@ -435,6 +453,7 @@ Result<PolicyWritten> RevisionWriter::go_back(std::uint64_t revision, const std:
 	auto prepared = prepare_policy(compiler_, current_, write, compiler_.config.policy);
 	if (!prepared)
 		return in_context(text("policy revision ", revision), prepared.error());
+	std::ranges::move(rollback_warnings(), std::inserter(prepared->warnings, prepared->warnings.begin()));
 	PolicyRecord next = restoring(*old, write.author, write.message, write.source);
 	next.request = request;
 	return commit(std::move(next), std::move(*prepared), compiler_.config.policy, std::nullopt);

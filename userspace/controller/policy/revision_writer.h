@@ -56,6 +56,7 @@ public:
 	[[nodiscard]] PolicyWritten unchanged(std::vector<std::string> warnings = {}) const;
 
 private:
+	[[nodiscard]] std::vector<std::string> rollback_warnings() const;
 	[[nodiscard]] Result<PolicyWritten> commit(PolicyRecord next, PreparedPolicy prepared,
 						   const PolicyConfig &config,
 						   const std::optional<Confirmation> &confirmation);

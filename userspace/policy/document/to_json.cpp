@@ -67,6 +67,11 @@ struct Fields {
 		return *this;
 	}
 
+	Fields &disabled(bool is_disabled)
+	{
+		return is_disabled ? set("enabled", Node::of_boolean(false)) : *this;
+	}
+
 	template <typename T>
 	Fields &set(std::string_view key, const std::optional<T> &value);
 
@@ -191,7 +196,9 @@ Node node_of(const model::Match &match)
 
 std::optional<std::string> expiry_of(std::int64_t expires_s)
 {
-	return expires_s == model::never_s ? std::nullopt : std::optional(format_time_s(expires_s));
+	return expires_s == model::never_s || expires_s == model::disabled_s
+		       ? std::nullopt
+		       : std::optional(format_time_s(expires_s));
 }
 
 Node node_of(const model::SetEntry &entry)
@@ -207,6 +214,7 @@ Node node_of(const model::NamedSet &set)
 		.set("id", node_of(set.id))
 		.list("entries", set.entries)
 		.list("feeds", set.feeds)
+		.disabled(set.is_disabled)
 		.node();
 }
 
@@ -218,6 +226,7 @@ Node node_of(const model::Rule &rule)
 		.set("action", node_of(rule.action, rule.rejects))
 		.set("mode", node_of(rule.mode))
 		.set("expires", expiry_of(rule.expires_s))
+		.disabled(rule.expires_s == model::disabled_s)
 		.set("match", node_of(rule.match));
 	if (rule.strict_dns_binding && rule.match.dns_hostname)
 		fields.set("match_dns_binding", node_of(std::string("strict")));
@@ -259,6 +268,7 @@ Node node_of(const model::SourceGroup &group)
 		.set("priority", node_of(group.priority))
 		.set("mode", node_of(group.mode))
 		.set("sources", node_of(group.sources))
+		.disabled(group.is_disabled)
 		.list("rules", group.rules)
 		.set("default_action", default_action)
 		.set("threat_action",
@@ -282,6 +292,7 @@ Node node_of(const model::InboundRule &rule)
 		.list("to", rule.destinations)
 		.set("forward_to", rule.target)
 		.set("expires", expiry_of(rule.expires_s))
+		.disabled(rule.expires_s == model::disabled_s)
 		.node();
 }
 

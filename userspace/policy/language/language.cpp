@@ -51,6 +51,7 @@ constexpr Key keys[] = {
 
 	{set, "id", Absent::null, must, set_id, none, "", "Unique set name: up to 64 letters, digits, dots, hyphens and underscores."},
 	{set, "description", Absent::stays, may, words, none, "none", "Free text without an effect on traffic."},
+	{set, "enabled", Absent::stays, may, flag, none, "`true`", "With `false`, the set is empty."},
 	{set, "entries", Absent::stays, may, set_entries, set_entry, "none", "Addresses, networks, ranges and hostnames, or else ports and port ranges."},
 	{set, "feeds", Absent::stays, may, set_ids, none, "none", "[Feeds](feeds.md) whose entries are in the set, as shown by `neuwerkctl feed list`."},
 
@@ -60,6 +61,7 @@ constexpr Key keys[] = {
 
 	{group, "id", Absent::null, must, label, none, "", "Unique group name, shown in events, metrics and `explain`. Avoid `internal`, `inbound`, `default` and `dns-intercept`, which Neuwerk uses itself."},
 	{group, "description", Absent::stays, may, words, none, "none", "Free text without an effect on traffic."},
+	{group, "enabled", Absent::stays, may, flag, none, "`true`", "With `false`, the group has no clients."},
 	{group, "priority", Absent::null, may, priority, none, "position in the list, from 0", "Groups with lower values are evaluated first. Ties follow document order."},
 	{group, "mode", Absent::null, must, mode, none, "", "Mode of the group's rules and its `default_action`. In `audit` mode, a deny is reported and the traffic passes."},
 	{group, "sources", Absent::null, must, object, sources, "", "Clients in the group. A client must be in one of the lists. At least one list needs an entry."},
@@ -83,6 +85,7 @@ constexpr Key keys[] = {
 
 	{rule, "id", Absent::null, must, words, none, "", "Rule name, shown in events and `explain`. It should be unique within the group."},
 	{rule, "description", Absent::stays, may, words, none, "none", "Free text without an effect on traffic."},
+	{rule, "enabled", Absent::stays, may, flag, none, "`true`", "With `false`, the rule matches nothing, like an [expired](sets.md#expiry) one."},
 	{rule, "priority", Absent::null, may, priority, none, "position in the list, from 0", "Rules with lower values are evaluated first."},
 	{rule, "action", Absent::null, must, action, none, "", "Action for matching traffic."},
 	{rule, "mode", Absent::null, may, mode, none, "the group's mode", "In `audit` mode, a deny is reported and the traffic passes."},
@@ -146,6 +149,7 @@ constexpr Key keys[] = {
 
 	{inbound, "id", Absent::stays, must, label, none, "", "Unique rule name. Events and `explain` show it with the group `inbound`."},
 	{inbound, "description", Absent::stays, may, words, none, "none", "Free text without an effect on traffic."},
+	{inbound, "enabled", Absent::stays, may, flag, none, "`true`", "With `false`, the rule matches nothing."},
 	{inbound, "action", Absent::stays, may, inbound_action, none, "`allow`", "A deny rule closes what later rules would open. Without `proto`, `ports` or `to`, it matches all of them."},
 	{inbound, "from", Absent::stays, may, inbound_sources, none, "required without `from_sets`", "Sources of the connection. The entry `any` matches every address."},
 	{inbound, "from_sets", Absent::stays, may, set_ids, none, "none", "[Sets](sets.md) that extend `from`. They can have feeds, but no hostnames."},

@@ -169,6 +169,9 @@ inline constexpr const char *grant_rule_id = "__dns_allowlist";
 // The same for the threat feeds of a group with `threat_action: deny`.
 inline constexpr const char *threat_rule_id = "__threat_intel";
 
+// A rule with `enabled: false` has this expiry time.
+inline constexpr std::int64_t disabled_s = -never_s;
+
 struct Rule {
 	std::string id;
 	std::uint32_t priority; // lower is evaluated first; ties keep document order
@@ -216,6 +219,7 @@ struct SourceGroup {
 	bool denies_threats = false;
 	bool default_rejects = false;
 	bool takes_any_resolver = false; // Its allow rules with hosts need no DNS query from the client.
+	bool is_disabled = false;        // It resolves to a group without sources.
 
 	bool operator==(const SourceGroup &) const = default;
 };
@@ -282,6 +286,7 @@ struct NamedSet {
 	std::string id;
 	std::vector<SetEntry> entries = {};
 	std::vector<std::string> feeds = {};
+	bool is_disabled = false; // It resolves to an empty set.
 
 	bool operator==(const NamedSet &) const = default;
 };

@@ -52,6 +52,8 @@ public:
 
 	Result<> resolve(model::SourceGroup &group)
 	{
+		if (std::exchange(group.is_disabled, false))
+			group.sources = {};
 		if (auto added = add_sources(std::exchange(group.sources.sets, {}), group.sources.prefixes);
 		    !added)
 			return added;
@@ -99,7 +101,8 @@ private:
 	{
 		Content content;
 		for (const std::string &id : ids) {
-			if (!sets_.contains(id) || expanded_count_ > expanded_limit_count)
+			if (!sets_.contains(id) || sets_.at(id)->is_disabled ||
+			    expanded_count_ > expanded_limit_count)
 				continue;
 			const model::NamedSet &set = *sets_.at(id);
 			content.feeds.insert(set.feeds.begin(), set.feeds.end());
@@ -273,7 +276,8 @@ bool uses_sets(const model::Policy &policy)
 	const auto expires = [](const model::InboundRule &rule) { return rule.expires_s != model::never_s; };
 	return !policy.sets.empty() || std::ranges::any_of(policy.inbound, expires) ||
 	       std::ranges::any_of(policy.source_groups, [](const model::SourceGroup &group) {
-		       return group.denies_threats || !group.sources.kubernetes.empty() ||
+		       return group.is_disabled || group.denies_threats ||
+			      !group.sources.kubernetes.empty() ||
 			      std::ranges::any_of(group.rules,
 						  [](const model::Rule &rule) { return uses_sets(rule); });
 	       });

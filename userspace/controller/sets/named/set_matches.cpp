@@ -21,7 +21,7 @@ public:
 	void add_sets(std::span<const std::string> ids, bool is_source)
 	{
 		for (const model::NamedSet &set : active_.written.sets) {
-			if (std::ranges::count(ids, set.id) == 0)
+			if (set.is_disabled || std::ranges::count(ids, set.id) == 0)
 				continue;
 			for (const model::SetEntry &entry : set.entries)
 				if (entry.expires_s > active_.from_s && covers(entry, is_source))

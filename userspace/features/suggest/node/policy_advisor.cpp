@@ -19,6 +19,7 @@ constexpr std::size_t diagnostic_limit_count = 200, rule_page_limit_count = 10'0
 constexpr std::string_view rule_usage_schema = R"({"type": "object", "properties": {"group": {"type": "string"},
 "rule": {"type": "string"}, "action": {"type": "string"}, "mode": {"type": "string"}, "match": {"type": "object"},
 "line": {"type": ["integer", "null"]}, "hits": {"type": "integer"}, "last_used": {"type": ["integer", "null"]},
+"description": {"type": "string"}, "enabled": {"type": "boolean"},
 "counted_since": {"type": ["integer", "null"]}, "expires": {"type": ["string", "null"]}}})";
 constexpr std::string_view rule_page_schema = NW_ENVELOPE_SCHEMA R"("revision": {"type": "integer"},
 "total": {"type": "integer"}, "notes": {"type": "array", "items": {"type": "string"}},

@@ -118,7 +118,9 @@ RuleIndex::RuleIndex(const api::PolicyRecord &record) : revision(record.revision
 				{index, lines.of(index, rows_.size() - first_row),
 				 usage::rule_key(groups_.back(), id), id, lower(decoded_text(rule["action"])),
 				 lower(decoded_text(rule.contains("mode") ? rule["mode"] : group["mode"])),
-				 without_unset(rule["match"]), decoded_text(rule["expires"])});
+				 without_unset(rule["match"]), decoded_text(rule["expires"]),
+				 decoded_text(rule["description"]),
+				 rule["enabled"] != "false" && group["enabled"] != "false"});
 		});
 	});
 	if (!document.contains("inbound"))
@@ -131,7 +133,8 @@ RuleIndex::RuleIndex(const api::PolicyRecord &record) : revision(record.revision
 		rows_.push_back({groups_.size() - 1, lines.of_inbound(rows_.size() - first_inbound),
 				 usage::rule_key(groups_.back(), id), id,
 				 rule.contains("action") ? lower(decoded_text(rule["action"])) : "allow",
-				 "enforce", inbound_match(rule), decoded_text(rule["expires"])});
+				 "enforce", inbound_match(rule), decoded_text(rule["expires"]),
+				 decoded_text(rule["description"]), rule["enabled"] != "false"});
 	});
 }
 
@@ -151,7 +154,8 @@ RuleIndex::Page RuleIndex::page(const Query &query, const usage::RuleCounts &cou
 		if ((!query.group.empty() && group != query.group) ||
 		    (!query.rule.empty() && row.id != query.rule) ||
 		    (!search.empty() &&
-		     lower(text(group, '/', row.id, ' ', row.match)).find(search) == std::string::npos))
+		     lower(text(group, '/', row.id, ' ', row.match, ' ', row.description)).find(search) ==
+			     std::string::npos))
 			continue;
 		const usage::RuleCount count = counts.of(row.key);
 		const bool is_counted = group != model::inbound_group_id || row.action == "allow";
@@ -177,6 +181,8 @@ boost::json::object RuleIndex::to_json(const Row &row, const usage::RuleCount &c
 	boost::json::error_code error;
 	return {{"group", groups_[row.group]},
 		{"rule", row.id},
+		{"description", row.description},
+		{"enabled", row.is_enabled},
 		{"action", row.action},
 		{"mode", row.mode},
 		{"match", boost::json::parse(row.match, error)},

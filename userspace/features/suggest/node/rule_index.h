@@ -42,6 +42,8 @@ private:
 		std::string id, action, mode;
 		std::string match;   // JSON
 		std::string expires; // as written; empty: never
+		std::string description;
+		bool is_enabled;
 	};
 	[[nodiscard]] boost::json::object to_json(const Row &row, const usage::RuleCount &count) const;
 
