@@ -10,7 +10,8 @@ namespace neuwerk::daemon {
 
 namespace {
 
-constexpr Duration routing_timeout = std::chrono::seconds(15);
+// A member that has just died must not delay a report beyond the timeout of its client.
+constexpr Duration report_timeout = std::chrono::seconds(5);
 constexpr std::size_t routing_limit_count = 16; // Each occupies a worker of the API.
 constexpr std::size_t request_thread_count = 8;
 constexpr std::string_view routed_peer_prefix = "member ";
@@ -143,7 +144,7 @@ std::map<std::string, api::Response> RequestRouter::forward_to_all(const std::ve
 	});
 	if (!link || nodes.empty())
 		return {};
-	std::vector<api::Response> responses = send(*link, nodes, passed);
+	std::vector<api::Response> responses = send(*link, nodes, passed, report_timeout);
 	std::map<std::string, api::Response> by_id;
 	for (std::size_t i = 0; i < nodes.size(); i++)
 		by_id.emplace(fabric::name_of_node(nodes[i]), std::move(responses[i]));
@@ -217,7 +218,7 @@ api::Response RequestRouter::route(const api::PassedRequest &passed)
 }
 
 std::vector<api::Response> RequestRouter::send(const Link &link, const std::vector<fabric::NodeId> &nodes,
-					       const api::PassedRequest &passed)
+					       const api::PassedRequest &passed, Duration timeout)
 {
 	v1::gossip::Direct message;
 	v1::gossip::Request &request = *message.mutable_request();
@@ -228,8 +229,7 @@ std::vector<api::Response> RequestRouter::send(const Link &link, const std::vect
 	copy_headers(passed.request.headers, request);
 	std::vector<api::Response> responses;
 	if (routing_count_++ < routing_limit_count)
-		std::ranges::transform(nodes,
-				       messages_.request(link, nodes, std::move(message), routing_timeout),
+		std::ranges::transform(nodes, messages_.request(link, nodes, std::move(message), timeout),
 				       std::back_inserter(responses), routed_response);
 	else
 		responses.assign(

@@ -56,6 +56,8 @@ public:
 									  const api::PassedRequest &passed);
 
 private:
+	static constexpr Duration routing_timeout = std::chrono::seconds(15);
+
 	struct Destination {
 		const Link *link;
 		fabric::NodeId node;
@@ -64,8 +66,10 @@ private:
 	[[nodiscard]] std::vector<fabric::NodeId> key_trusted_peers() const;
 	[[nodiscard]] Result<std::optional<Destination>> destination_named(std::string_view name) const;
 	[[nodiscard]] Result<std::optional<Destination>> destination_of(const api::Request &request) const;
-	[[nodiscard]] std::vector<api::Response>
-	send(const Link &link, const std::vector<fabric::NodeId> &nodes, const api::PassedRequest &passed);
+	[[nodiscard]] std::vector<api::Response> send(const Link &link,
+						      const std::vector<fabric::NodeId> &nodes,
+						      const api::PassedRequest &passed,
+						      Duration timeout = routing_timeout);
 	[[nodiscard]] DirectMessages::Response handle(const Link &link, fabric::NodeId from,
 						      const v1::gossip::Request &request);
 
