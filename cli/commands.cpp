@@ -9,8 +9,8 @@ namespace neuwerk::cli {
 // clang-format off
 #define NW_COMMAND_GROUPS(X) \
 	X(status) X(policy) X(policy_rule) X(policy_suggest) X(policy_review) X(explain) X(dns) X(feed) X(feed_preview) \
-	X(threat) X(flow) X(counters) X(capture) \
-	X(events) X(audit) X(auth) X(service_account) X(settings) X(intercept_ca) X(integration) X(sso) X(cluster) \
+	X(threat) X(flow) X(counters) X(capture) X(history) X(clients) \
+	X(events) X(audit) X(auth) X(sessions) X(service_account) X(settings) X(intercept_ca) X(integration) X(sso) X(cluster) \
 	X(cluster_info) X(leaderless) X(cluster_token) X(backup) X(cluster_ca) X(nodes) X(config_push) X(setup) \
 	X(neuwerkd) X(take_over) X(sysdump) X(fabric) X(block) X(cache) X(secret) X(context) \
 	X(pair) X(logs) X(console) X(completion)
@@ -38,10 +38,12 @@ const std::vector<Noun> &all_nouns()
 		{"feed", "Manage the published lists that fill the sets of the policy"},
 		{"threat", "List and silence threat findings"},
 		{"flow", "List and watch flows"},
+		{"client", "List, summarise and label clients"},
 		{"nat", "Inspect source NAT"},
 		{"audit", "List denied and audited traffic"},
 		{"auth", "Manage signing keys and user tokens"},
 		{"auth key", "Manage the keys that sign API tokens"},
+		{"auth session", "List and end console sessions"},
 		{"auth token", "Create and revoke user tokens"},
 		{"service-account", "Manage service accounts"},
 		{"token", "Manage service account tokens"},

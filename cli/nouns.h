@@ -21,6 +21,13 @@ namespace neuwerk::cli {
 [[nodiscard]] Option fabric_option(const char *help);
 [[nodiscard]] Result<> check_for(const Words &words);
 
+// Of `history`, `changes` and `client show`.
+[[nodiscard]] Option since_option();
+[[nodiscard]] Option until_option();
+[[nodiscard]] Result<> add_period(const Session &session, Query &query);
+// Names the nodes that an answer lacks.
+[[nodiscard]] std::vector<std::string> node_warnings(const Json &answer);
+
 // Of `feed add` and `feed preview`.
 [[nodiscard]] std::vector<Option> list_reading_options();
 [[nodiscard]] Option entry_limit_option(std::uint64_t most);

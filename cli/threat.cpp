@@ -24,9 +24,8 @@ Result<> list_threats(Session &session)
 	query.add("alertable_only", session.words.has("--alertable") ? "true" : "");
 	return session.client().get(query.path()).map([&](const Answer &answer) {
 		session.print(render_threats(answer.json, session.style));
-		for (const Json &fault : answer.json["node_errors"].items())
-			session.warn(text("node ", fault["node_id"].text(),
-					  " did not answer: ", fault["error"].text()));
+		for (const std::string &warning : node_warnings(answer.json))
+			session.warn(warning);
 	});
 }
 

@@ -84,7 +84,8 @@ std::string render_feed(const Json &feed, const Style &style)
 		out += field_line(title, feed[key].text());
 	out += field_line("selection", joined_texts(feed["select"])) +
 	       field_line("subdomains", feed["include_subdomains"].truth() ? "included" : "") +
-	       field_line("in sets", joined_texts(feed["used_by"]));
+	       field_line("in sets", joined_texts(feed["used_by"])) +
+	       (feed["unused"].truth() ? field_line("rules", "no rule uses this feed") : "");
 	if (!feed["enforced"].is_null())
 		out += render_feed_version(feed["enforced"], style);
 	if (!feed["held"].is_null())

@@ -54,7 +54,7 @@ std::map<Placement, std::vector<std::string_view>> expected_places()
 			"POST /api/v1/settings/sso/providers", "PUT /api/v1/settings/sso/providers/{id}",
 			"DELETE /api/v1/settings/sso/providers/{id}", "POST /api/v1/settings/sso/providers/{id}/test",
 			"PUT /api/v1/feeds/{name}", "DELETE /api/v1/feeds/{name}", "POST /api/v1/feeds/{name}/refresh",
-			"POST /api/v1/feeds/{name}/approve", "POST /api/v1/feed-previews",
+			"POST /api/v1/feeds/{name}/approve", "POST /api/v1/feed-previews", "PUT /api/v1/clients/{address}/label",
 			"POST /api/v1/threats/silences", "DELETE /api/v1/threats/silences/{id}"}},
 		{leader_or_stale, {
 			"GET /api/v1/config/progress", "GET /api/v1/dns-cache", "GET /api/v1/integrations", "GET /api/v1/integrations/{name}",
@@ -66,6 +66,9 @@ std::map<Placement, std::vector<std::string_view>> expected_places()
 			"GET /api/v1/settings/sso/providers", "GET /api/v1/settings/sso/providers/{id}",
 			"GET /api/v1/threats/feeds/status", "GET /api/v1/threats/silences", "GET /api/v1/secrets"}},
 		{here, {
+			"GET /api/v1/history", "GET /api/v1/history/local", "GET /api/v1/clients", "GET /api/v1/clients/{address}", "GET /api/v1/node",
+			"GET /api/v1/clients/{address}/summary", "GET /api/v1/traffic/talkers", "GET /api/v1/changes", "GET /api/v1/changes/local",
+			"GET /api/v1/auth/sessions", "DELETE /api/v1/auth/sessions/{id}", "GET /api/v1/auth/user-names",
 			"GET /api/v1/logs/status", "GET /api/v1/traffic/history", "GET /api/v1/traffic/denied", "GET /api/v1/dns/queries", "GET /api/v1/policy/rules",
 			"GET /api/v1/policy/rule-hits/local", "GET /api/v1/policy/suggestions", "POST /api/v1/policy/lint", "POST /api/v1/policy/propose",
 			"GET /api/v1/cluster/records", "POST /api/v1/cluster/merge", "POST /api/v1/cluster/acknowledge",

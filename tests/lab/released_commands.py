@@ -47,6 +47,17 @@ def _feeds(run: Session) -> None:
         run(f"feed {verb}", "spare")
 
 
+def _history(run: Session) -> None:
+    eventually(lambda: run("history") and run("client list"), "the history has records")
+    run("client label", CLIENT, "printer")
+    run("client show", CLIENT)
+    run("changes")
+    token = run.node.ctl("auth", "token", "mint", "--sub", "visitor")["token"]
+    run.node.gate.run("curl", "-s", "--unix-socket", run.node.socket, "--json", json.dumps({"token": token}), "http://localhost/api/v1/auth/token-login")
+    run("auth session end", run("auth session list")[0]["id"])
+    run("auth session end-all", "visitor")
+
+
 def _policies(run: Session) -> None:
     run("policy apply", "-", stdin=opening(WEB))
     for verb in ("validate", "test", "diff"):
@@ -168,7 +179,7 @@ def gateway() -> set[str]:
                         "log_export": {"outputs": [{"type": "file", "path": str(node.directory / "events.jsonl")}]}}
         node.start()
         run = Session(node)
-        for part in (_settings, _feeds, _policies, _traffic):
+        for part in (_settings, _feeds, _policies, _traffic, _history):
             part(run)
         node.await_ready()
         run("ready")

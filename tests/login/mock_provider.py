@@ -141,6 +141,8 @@ class MockProvider(http.server.ThreadingHTTPServer):
                 return 200, without_none(self.token(fields, authorization)[1] | {"id_token": None})
             case _ if authorization != "Bearer access":
                 return 404, {}
+            case "/refusing":
+                return 401, {}
             case "/userinfo_endpoint":
                 return 200, {"sub": "user-1", **self.userinfo}
             case "/api/v3/user":

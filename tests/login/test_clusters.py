@@ -8,10 +8,32 @@ from user_agent import PROVIDERS, Daemon, UserAgent
 
 
 class LoginClusters(LanTest):
-    def check_logins(self, nodes: list[Daemon]) -> str:
-        provider_id = self.enterContext(MockProvider(nodes[0])).add_to(nodes[0], default_role="admin")
+    def check_sessions_end(self, nodes: list[Daemon], mock: MockProvider, viewer: Daemon) -> None:
+        provider_id, mock.claims = mock.add_to(nodes[0], default_role="admin"), {"email": "operator@corp.example"}
+        first, second = UserAgent(nodes[0]), UserAgent(nodes[0])
+
+        def sessions():
+            return [each for each in viewer.ctl("auth", "session", "list") if each["name"] == "operator@corp.example"]
+        eventually(lambda: first.request("/api/v1/auth/sso/providers").json(), "the provider is listed", PATIENCE_S)
+        first.log_in(provider_id)
+        (session,) = eventually(sessions, "the session is listed", PATIENCE_S)
+        second.log_in(provider_id)
+        account = second.request("/api/v1/service-accounts", "POST", {"name": "robot", "role": "admin"}).json()["id"]
+        second.request(f"/api/v1/service-accounts/{account}/tokens", "POST", {"name": "kept"})
+        self.assertEqual([each["author"] for each in viewer.ctl("changes", "--search", account)], ["operator@corp.example"] * 2)
+        first.nodes, second.nodes = list(nodes), list(nodes)
+        viewer.ctl("auth", "session", "end", session["id"])
+        eventually(lambda: all(not first.role() and second.role() for _ in nodes), "only that session ends", PATIENCE_S)
+        self.assertIn(f"token 'kept' stays valid: `neuwerkctl token revoke {account}", nodes[0].ctl_run("sso", "provider", "delete", provider_id).stderr)
+        eventually(lambda: not any(second.role() for _ in nodes) and not sessions(), "all sessions end", PATIENCE_S)
+
+    def check_logins(self, nodes: list[Daemon], shares_records: bool = True) -> str:
+        mock = self.enterContext(MockProvider(nodes[0]))
+        self.check_sessions_end(nodes, mock, nodes[2] if shares_records else nodes[0])
+        provider_id = mock.add_to(nodes[0], default_role="admin")
         agent = UserAgent(*nodes)
-        eventually(lambda: all(len(agent.request("/api/v1/auth/sso/providers").json()) == 1 for _ in nodes), "all list the provider", PATIENCE_S)
+        eventually(lambda: all([each["id"] for each in agent.request("/api/v1/auth/sso/providers").json()] == [provider_id] for _ in nodes),
+                   "all list the provider", PATIENCE_S)
         for first in range(len(nodes)):
             agent = UserAgent(*nodes[first:], *nodes[:first], accept="text/html")
             self.assertEqual(agent.log_in(provider_id, "next=/policy").headers["location"], "/policy")
@@ -56,7 +78,7 @@ class LoginClusters(LanTest):
     def test_session_store(self) -> None:
         nodes = self.start(*[{"clusters": [seeded()], **SESSIONS}] * 3)
         await_whole(nodes)
-        self.check_logins(nodes)
+        self.check_logins(nodes, shares_records=False)
         self.assertEqual(nodes[1].api("GET", PROVIDERS)[1], [])
 
 

@@ -8,7 +8,7 @@ from urllib.parse import parse_qsl, quote
 from lab.appliance import main
 from lab.fabric_daemons import Daemon, Json
 from lab.fabric_members import Lan
-from mock_provider import Key, MockProvider
+from mock_provider import SECRET, Key, MockProvider
 from user_agent import ALONE, PROVIDERS, SITE, UserAgent, query_of
 
 ADDRESS = {"email": "operator@corp.example"}
@@ -109,7 +109,8 @@ class Sso(unittest.TestCase):
         now = int(time.time())
         self.check_claims({}, ({"nonce": "other"}, "401 .*nonce"), ({"nonce": None}, "401 .*nonce"),
                           ({"aud": "other"}, "401 .*audience"), ({"aud": ["other"]}, "401 .*audience"), ({"aud": None}, "401 .*audience"),
-                          ({"aud": ["other", "neuwerk"], "azp": "other"}, "401 .*audience"), ({"aud": ["other", "neuwerk"]}, "readonly"),
+                          ({"aud": ["other", "neuwerk"], "azp": "other"}, "401 .*audience"), ({"aud": ["other", "neuwerk"]}, "401 .*azp"),
+                          ({"aud": ["other", "neuwerk"], "azp": "neuwerk"}, "readonly"), ({"iat": None}, "401 .*iat"),
                           ({"iss": "https://other.example"}, "401 .*issuer"), ({"exp": now - 90}, "401 .*expired .* clocks"),
                           ({"exp": None}, "401 .*no expiry"), ({"nbf": now + 900}, "401 .*future"), ({"iat": now + 30}, "readonly"),
                           ({"sub": "a\nb"}, "401 invalid subject"))
@@ -164,6 +165,38 @@ class Sso(unittest.TestCase):
         self.mock.userinfo = VERIFIED
         self.check_claims(BY_DOMAIN, ({}, "admin"), (ADDRESS, "admin"), ({"email": "other@corp.example"}, "403"),
                           ({"sub": "user-2"}, "401 .*another subject"))
+
+    def test_a_refusing_userinfo_endpoint_matters_only_if_it_could_reduce_the_role(self) -> None:
+        self.mock.discovery = {"userinfo_endpoint": f"{self.mock.url}/refusing"}
+        self.assertEqual(self.outcome(admin_groups=["a"], admin_subjects=["user-1"], require_role_mapping=True), "admin")
+        self.assertEqual(self.outcome(admin_groups=["a"]), "readonly")
+        self.assertRegex(self.outcome(readonly_groups=["a"], default_role="admin"), "^401")
+
+    def test_the_keys_of_an_object_are_groups(self) -> None:
+        self.check_claims({"admin_groups": ["net"]}, ({"groups": {"net": {"1": "corp"}}}, "admin"), ({"groups": {"net": False}}, "readonly"))
+
+    def test_the_logout_sends_the_id_token_unless_it_is_too_long(self) -> None:
+        provider_id = self.provider(logout_at_provider=True)
+        for name, dot_count in (("x", 2), ("x" * 3000, 0)):
+            self.mock.claims = {"name": name}
+            self.assertLess(len(str(self.agent.log_in(provider_id).headers)), 4096)
+            self.assertEqual(query_of(self.agent.redirect(f"/api/v1/auth/sso/{provider_id}/logout")).get("id_token_hint", "").count("."), dot_count)
+
+    def test_the_command_warns_of_unlisted_users_and_refusals_are_listed(self) -> None:
+        provider_id = self.provider()
+        for is_required in (False, True):
+            done = self.node.ctl_run("sso", "provider", "update", provider_id, "-", input=json.dumps({"require_role_mapping": is_required}))
+            self.assertNotEqual("every user of this provider can log in" in done.stderr, is_required)
+        self.agent.log_in(provider_id)
+        self.assertEqual([each["detail"] for each in self.node.ctl("changes", "--kind", "refusal", "--search", provider_id)], ["role_unmapped, sub user-1"])
+        self.assertNotIn(SECRET, str(self.node.ctl("changes", "-n", 1000)) + self.node.log())
+
+    def test_a_disabled_provider_loses_its_sessions_and_another_keeps_them(self) -> None:
+        provider_id, other = self.provider(), UserAgent(self.node)
+        self.agent.log_in(provider_id)
+        other.log_in(self.provider())
+        self.node.ctl("sso", "provider", "update", provider_id, "-", input='{"enabled": false}')
+        self.assertEqual((self.agent.role(), other.role()), (None, "readonly"))
 
     def test_a_refusal_shows_the_claims_in_the_browser_and_in_the_log(self) -> None:
         self.mock.claims = {"name": "<b>&x=é", "groups": [f"/group-{number}" for number in range(2000)]}

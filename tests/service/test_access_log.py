@@ -37,6 +37,8 @@ class AccessLog(ServiceTest):
         self.record(path='/a"b', method="POST", bytes_out=5, group_name="apps", rule_name="write")
         self.record(path="/gone", result="denied", status=403, reason="policy")
         self.assertNotIn("hidden", self.log.read_text())
+        stored = [("GET /bytes/2: 200", 1), ('POST /a"b: 200', 1), ("DELETE /gone: policy", 1)]
+        eventually(lambda: set(stored) <= {(each["detail"], each["count"]) for each in self.appliance.ctl("history", "--kind", "request")}, "the history")
         eventually(lambda: [self.metric("neuwerk_rule_hits_total", rule=name) for name in ("fetch", "write")] == [1, 1], "one hit each")
 
     def test_http2_streams_have_records(self):

@@ -15,6 +15,8 @@
 #include "features/dns/dns.h"
 #include "features/expiry/expiry.h"
 #include "features/feeds/feeds.h"
+#include "features/changes/changes.h"
+#include "features/history/history.h"
 #include "features/host_conflicts/host_conflicts.h"
 #include "features/interception_ca/interception_ca.h"
 #include "features/kubernetes/kubernetes.h"
@@ -27,6 +29,7 @@
 #include "features/status/status.h"
 #include "features/suggest/node/policy_advisor.h"
 #include "features/threats/threats.h"
+#include "features/users/users.h"
 
 namespace neuwerk::daemon {
 
@@ -45,6 +48,7 @@ using AllComponents = Needs<
 	InterceptionCa,
 	PolicyFile,
 	Sessions,
+	Users,
 	Login,
 	Blocklist,
 	Feeds,
@@ -53,6 +57,8 @@ using AllComponents = Needs<
 	Dns,
 	Status,
 	Logs,
+	History,
+	Changes,
 	ServicePlane,
 	HostConflicts,
 	Threats,

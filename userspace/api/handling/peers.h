@@ -13,7 +13,16 @@ inline constexpr std::string_view node_header = "x-neuwerk-node";
 
 // A list that each node keeps for itself.
 struct Report {
-	enum class Kind : std::uint8_t { findings, threats, group_hits, rule_hits, traffic, raft_labels };
+	enum class Kind : std::uint8_t {
+		findings,
+		threats,
+		group_hits,
+		rule_hits,
+		traffic,
+		raft_labels,
+		history,
+		changes
+	};
 
 	Kind kind;
 	std::string path, query;       // of the GET request to which a node returns only its own items

@@ -64,7 +64,15 @@ Response write_checked(const Call &call, const std::function<Result<SsoProvider>
 				400, text(key, ": unknown key; did you mean ", nearest.key_c_str(), '?'));
 		warnings.emplace_back("X-Neuwerk-Warning", key + ": unknown key, which has no effect");
 	}
-	Response response = show(write());
+	const auto provider = write();
+	if (provider && provider->is_enabled && !requires_mapping(*provider))
+		warnings.emplace_back(
+			"X-Neuwerk-Warning",
+			text("every user of this provider",
+			     provider->allowed_email_domains.empty() ? "" : " in allowed_email_domains",
+			     " can log in with the role ", provider->default_role,
+			     ": set require_role_mapping to admit only listed users"));
+	Response response = show(provider);
 	std::ranges::move(warnings, std::back_inserter(response.headers));
 	return response;
 }

@@ -109,4 +109,16 @@ Result<std::string> get_from_provider(const SsoProvider &provider, const std::st
 	return std::move(response->body);
 }
 
+bool is_google(const SsoProvider &provider)
+{
+	return provider.kind == "google" || trimmed(provider.issuer_url).starts_with(google_issuer);
+}
+
+// Anyone can get an account at Google or GitHub.
+bool requires_mapping(const SsoProvider &provider)
+{
+	const bool is_public = is_google(provider) || provider.kind == "github";
+	return provider.requires_role_mapping.value_or(is_public && provider.allowed_email_domains.empty());
+}
+
 } // namespace neuwerk::api

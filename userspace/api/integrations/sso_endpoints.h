@@ -23,4 +23,8 @@ struct SsoEndpoints {
 [[nodiscard]] Result<std::string> get_from_provider(const SsoProvider &provider, const std::string &url,
 						    std::string_view access_token = {});
 
+[[nodiscard]] bool is_google(const SsoProvider &provider);
+// Returns whether a user who is in none of its lists is refused.
+[[nodiscard]] bool requires_mapping(const SsoProvider &provider);
+
 } // namespace neuwerk::api

@@ -6,6 +6,7 @@
 
 #include <ares.h>
 #include <arpa/nameser.h>
+#include <netdb.h>
 #include <poll.h>
 
 #include <algorithm>
@@ -98,6 +99,14 @@ void take_servers(void *context, int status, int, unsigned char *message, int by
 		status == ARES_SUCCESS ? parse_servers(message, bytes) : Pending<ServiceTarget>{status, {}};
 }
 
+void take_host(void *context, int status, int, hostent *host)
+{
+	auto &pending = *static_cast<Pending<std::string> *>(context);
+	pending.status = status;
+	if (host && host->h_name)
+		pending.items.emplace_back(host->h_name);
+}
+
 } // namespace
 
 Result<std::vector<Address>> Resolver::addresses_of(const std::string &host) const
@@ -118,6 +127,17 @@ Result<std::vector<ServiceTarget>> Resolver::servers_of(const std::string &servi
 		[this](ares_channel channel, const char *name, Pending<ServiceTarget> *pending) {
 			(searches_services ? ares_search : ares_query)(channel, name, ns_c_in, ns_t_srv,
 								       take_servers, pending);
+		});
+}
+
+Result<std::vector<std::string>> Resolver::names_of(const Address &address) const
+{
+	const auto bytes = std::span(address.bytes()).last(address.bit_count() / 8);
+	return look_up<std::string>(
+		*this, format_address(address),
+		[&](ares_channel channel, const char *, Pending<std::string> *pending) {
+			ares_gethostbyaddr(channel, bytes.data(), static_cast<int>(bytes.size()),
+					   address.is_ipv4() ? AF_INET : AF_INET6, take_host, pending);
 		});
 }
 

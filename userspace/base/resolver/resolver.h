@@ -28,6 +28,8 @@ struct Resolver {
 	// A literal address needs no lookup.
 	[[nodiscard]] Result<std::vector<Address>> addresses_of(const std::string &host) const;
 	[[nodiscard]] Result<std::vector<ServiceTarget>> servers_of(const std::string &service) const;
+	// Looks in /etc/hosts, and then for a PTR record.
+	[[nodiscard]] Result<std::vector<std::string>> names_of(const Address &address) const;
 };
 
 // Puts the targets in the order in which to try them: the lowest priority first, then the highest weight.

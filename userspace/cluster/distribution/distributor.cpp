@@ -122,11 +122,46 @@ void Distributor::take_report(Stream &stream, v1::Report &report, bool is_answer
 }
 
 // A node reports for itself, and a relay also for the nodes behind it.
-void Distributor::keep_observations(const Stream &stream, v1::Observations &observations)
+void Distributor::keep_observations(Stream &stream, v1::Observations &observations)
 {
 	const std::string &id = observations.node_id();
-	if (fleet_.contains(id) && root_of(fleet_.at(id)) == stream.node_id)
+	if (!fleet_.contains(id) || root_of(fleet_.at(id)) != stream.node_id)
+		return;
+	stream.unanswered_query_count = 0;
+	if (observations.query_id() != 0)
+		queries_.add(std::move(observations));
+	else
 		observations_.put(std::move(observations), clock_.now());
+}
+
+std::size_t Distributor::send_query(const v1::HistoryQuery &query)
+{
+	v1::ControlMessage message;
+	*message.mutable_query() = query;
+	const Frame frame = std::make_shared<const std::string>(message.SerializeAsString());
+	const v1::Fleet known = fleet();
+	const std::scoped_lock lock(mutex_);
+	if (!queries_.open(query, clock_.now()))
+		return 0;
+	std::set<std::string> asked;
+	for (auto &[id, stream] : streams_) {
+		// Queries that pile up on a slow link would end its stream.
+		if (stream.node_id.empty() || stream.push == Stream::Push::unanswered ||
+		    !fleet_.at(stream.node_id).node().answers_queries() ||
+		    stream.unanswered_query_count++ >= QueryTable::limit_count)
+			continue;
+		stream.link->send(frame);
+		asked.insert(stream.node_id);
+	}
+	return std::ranges::count_if(known.nodes(), [&](const v1::FleetNode &node) {
+		return !is_stale(node) && node.node().answers_queries() && asked.contains(root_of(node));
+	});
+}
+
+std::optional<v1::Observations> Distributor::take_answer(std::uint64_t query_id)
+{
+	const std::scoped_lock lock(mutex_);
+	return queries_.take(query_id);
 }
 
 void Distributor::keep_lost_trust(v1::SignedTrustList &trust)
@@ -300,6 +335,8 @@ void Distributor::mark_all_updated()
 std::optional<v1::Observations> Distributor::take_observations()
 {
 	const std::scoped_lock lock(mutex_);
+	if (auto answer = queries_.take(std::nullopt))
+		return answer;
 	return observations_.take_update(clock_.now());
 }
 

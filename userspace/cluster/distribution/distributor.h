@@ -6,7 +6,7 @@
 #include "cluster/distribution/admission.h"
 #include "cluster/distribution/fleet.h"
 #include "cluster/distribution/list_pusher.h"
-#include "cluster/distribution/observation_table.h"
+#include "cluster/distribution/query_table.h"
 #include "cluster/distribution/offer.h"
 
 #include <deque>
@@ -79,6 +79,10 @@ public:
 	[[nodiscard]] std::optional<v1::Observations> take_observations();
 	[[nodiscard]] std::vector<v1::SignedTrustList> take_lost_trust(); // not verified
 
+	// Sends the query to all data planes, and returns how many answers to expect.
+	std::size_t send_query(const v1::HistoryQuery &query);
+	[[nodiscard]] std::optional<v1::Observations> take_answer(std::uint64_t query_id);
+
 	// Names the interception CA in each Welcome, as v1::AnnouncedCa does; nullopt: it is unknown.
 	void announce_ca(const std::optional<std::string> &fingerprint);
 	// Each node has at most one request waiting. A control plane signs it, and a relay passes it on.
@@ -98,6 +102,7 @@ private:
 		std::uint64_t welcome_hash = 0;
 		std::optional<Instant> retry_at; // the node has not adopted the last bundle
 		Duration retry_pause{};
+		std::size_t unanswered_query_count = 0;
 		Frame trust = {}; // the last list that it was sent
 		// A second process claimed the node id. It is a clone if this stream reports again.
 		std::unique_ptr<v1::NodeFacts> rival = {};
@@ -108,7 +113,7 @@ private:
 	void take_report(Stream &stream, v1::Report &report, bool is_answer);
 	void send_welcome(Stream &stream);
 	void send_trust(Stream &stream);
-	void keep_observations(const Stream &stream, v1::Observations &observations);
+	void keep_observations(Stream &stream, v1::Observations &observations);
 	void keep_lost_trust(v1::SignedTrustList &trust);
 	void end(Stream &stream, const Status &status);
 	void forget(Stream &stream);
@@ -134,6 +139,7 @@ private:
 	std::unordered_map<std::string, StreamId> by_node_;
 	FleetTable fleet_;
 	ObservationTable observations_;
+	QueryTable queries_;
 	std::uint32_t finding_limit_ = finding_limit_for(0);
 	ListPusher lists_{clock_};
 	Frame trust_;

@@ -17,7 +17,7 @@ inline constexpr std::size_t observations_limit_bytes = std::size_t{64} << 20;
 [[nodiscard]] v1::PackedItems pack_items(const Result<std::string> &json);
 [[nodiscard]] Result<std::string> unpack_items(const v1::PackedItems &items);
 
-enum class ObservedPart { counters, findings, group_hits, threats, rule_hits };
+enum class ObservedPart { counters, findings, group_hits, threats, rule_hits, answer };
 
 class ObservationTable {
 public:

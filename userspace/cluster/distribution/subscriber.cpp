@@ -86,6 +86,13 @@ v1::Report Subscriber::fresh_report()
 void Subscriber::report_observations(v1::Observations observations)
 {
 	observations.set_node_id(deps_.node.node_id());
+	if (observations.query_id() != 0) {
+		v1::NodeMessage message;
+		*message.mutable_observations() = std::move(observations);
+		if (status_.is_connected)
+			deps_.uplink.send(std::move(message));
+		return;
+	}
 	if (!observations_ || observations_->SerializeAsString() != observations.SerializeAsString())
 		observations_due_ = deps_.clock.now();
 	observations_ = std::move(observations);
@@ -239,6 +246,11 @@ void Subscriber::received(v1::ControlMessage message)
 		offered_trust_ = std::move(*message.mutable_trust());
 		apply_trust();
 		return save();
+	}
+	if (message.has_query() && status_.is_connected && deps_.on_query) {
+		if (deps_.relay)
+			deps_.relay->send_query(message.query());
+		return deps_.on_query(message.query());
 	}
 	const bool is_intermediate = message.has_intermediate() && status_.interception_ca;
 	if (message.has_welcome())

@@ -90,6 +90,8 @@ public:
 		std::function<Vitals()> vitals;
 		Distributor *relay = nullptr;
 		ListStore lists = {};
+		// It must not block. The answer goes to report_observations().
+		std::function<void(const v1::HistoryQuery &)> on_query = {};
 	};
 	// Enforces the cached bundle. Dialling starts with the first tick.
 	explicit Subscriber(Dependencies deps);

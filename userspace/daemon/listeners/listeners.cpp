@@ -10,7 +10,8 @@
 #include "controller/modes/distribution/distribution_node.h"
 #include "controller/modes/distribution/distribution_routes.h"
 #include "controller/modes/leaderless/leaderless_node.h"
-#include "features/logs/logs.h"
+#include "features/changes/changes.h"
+#include "features/users/users.h"
 #include "features/sessions/sessions.h"
 #include "features/status/status.h"
 
@@ -43,10 +44,10 @@ api::ServerOptions options_for(const Endpoint &bind, const api::TlsMaterial &tls
 
 ApiListeners::ApiListeners(Context &context, PolicyComponent &policy, ClusterNode &cluster,
 			   DistributionNode &distribution, FabricNode &fabric, LeaderlessNode &leaderless,
-			   Sessions &sessions, Status &status, Logs &logs)
+			   Sessions &sessions, Status &status, Users &users, Changes &changes)
     : context_(context), config_(context.config), policy_(policy), cluster_(cluster),
       distribution_(distribution), fabric_(fabric), leaderless_(leaderless), sessions_(sessions),
-      status_(status), logs_(logs)
+      status_(status), users_(users), changes_(changes)
 {
 	policy.on_reload([this] {
 		if (const auto reloaded = https_.server ? https_.server->reload_certificate() : Result<>();
@@ -207,7 +208,8 @@ Result<> ApiListeners::open(Listener &listener, api::ServerOptions options, cons
 	const api::Authenticate authenticate = std::bind_front(&Sessions::authenticate, &sessions_);
 	if (const Subscription *subscription = distribution_.subscription())
 		api::admit_control_plane_tokens(routes, services, *subscription, authenticate, options);
-	logs_.watch_requests(routes, options, authenticate);
+	users_.watch_requests(routes, authenticate);
+	watch_admin_requests(routes, options, authenticate, std::bind_front(&Changes::record, &changes_));
 	auto server = api::Server::start(options, std::move(routes), authenticate);
 	if (!server)
 		return tl::unexpected(server.error());

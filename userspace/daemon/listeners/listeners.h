@@ -9,7 +9,8 @@ namespace neuwerk::daemon {
 class DistributionNode;
 class FabricNode;
 class LeaderlessNode;
-class Logs;
+class Changes;
+class Users;
 class Sessions;
 class Status;
 
@@ -17,10 +18,10 @@ class Status;
 class ApiListeners final : public Component {
 public:
 	using Dependencies = Needs<PolicyComponent, ClusterNode, DistributionNode, FabricNode, LeaderlessNode,
-				   Sessions, Status, Logs>;
+				   Sessions, Status, Users, Changes>;
 	ApiListeners(Context &context, PolicyComponent &policy, ClusterNode &cluster,
 		     DistributionNode &distribution, FabricNode &fabric, LeaderlessNode &leaderless,
-		     Sessions &sessions, Status &status, Logs &logs);
+		     Sessions &sessions, Status &status, Users &users, Changes &changes);
 
 	Result<> start(Phase phase) override;
 	void stop() override;
@@ -51,7 +52,8 @@ private:
 	LeaderlessNode &leaderless_;
 	Sessions &sessions_;
 	Status &status_;
-	Logs &logs_;
+	Users &users_;
+	Changes &changes_;
 	Instant metrics_due_{};
 	std::string refusal_;
 	bool has_records_ = false;

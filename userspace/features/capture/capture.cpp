@@ -4,6 +4,7 @@
 #include "api/members/peer_queries.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "controller/config/node_name.h"
 #include "features/capture/rule_names.h"
 #include "features/capture/session.h"
 #include "controller/policy/policy_component.h"
@@ -42,13 +43,6 @@ constexpr std::string_view summary_schema = R"({"type": "object", "properties": 
 	"lost": {"type": "integer"}, "bytes": {"type": "integer"}, "reason": {"type": "string"}}})";
 // clang-format on
 constexpr const char *pcapng_type = "application/x-pcapng";
-
-std::string own_node_name(const Config &config)
-{
-	std::array<char, 256> host{};
-	(void)gethostname(host.data(), host.size() - 1);
-	return config.gossip.node_name.empty() ? host.data() : config.gossip.node_name;
-}
 
 } // namespace
 

@@ -39,6 +39,7 @@ const std::vector<api::Schema> schemas{
 "last_attempt_by": {"type": ["string", "null"], "description": "a node id"},
 "last_attempt_at": {"type": ["string", "null"]}, "last_success_at": {"type": ["string", "null"]}, "next_attempt_at": {"type": ["string", "null"]},
 "age_secs": {"type": ["integer", "null"]}, "used_by": {"type": "array", "items": {"type": "string"}, "description": "sets of the policy"},
+"unused": {"type": "boolean", "description": "no enabled rule or group uses it"},
 "enforced": {"$ref": "#/components/schemas/FeedVersion"}, "held": {"$ref": "#/components/schemas/FeedVersion"}}})"},
 	{"FeedRequest", R"({"type": "object", "properties": {"url": {"type": "string"}, "headers": {"type": "array", "items": {"type": "string"}},
 "content_base64": {"type": "string", "description": "instead of url"}, "format": {"type": "string"}, "select": {"type": "array", "items": {"type": "string"}},
@@ -250,6 +251,7 @@ private:
 	{
 		const auto &[feed, status, revision] = stored;
 		const std::int64_t now_ms = deps_.now_ms();
+		const auto active = deps_.sets.active_policy();
 		const char *state = status.is_downloading || status.requested_ms != 0     ? "downloading"
 				    : !status.has_entries() && status.hold_reason.empty() ? "empty"
 				    : !status.error.empty()                               ? "stale"
@@ -277,6 +279,8 @@ private:
 				 : json::value(std::max<std::int64_t>(now_ms - status.succeeded_ms, 0) /
 					       1000)},
 			{"used_by", json::value_from(users_of(feed.name))},
+			{"unused", !active || !(active->destination_feeds.contains(feed.name) ||
+						active->source_feeds.contains(feed.name))},
 			{"enforced",
 			 status.has_entries() ? json::value(json_of(status.enforced)) : json::value()},
 			{"held",

@@ -67,6 +67,10 @@ Result<ItemsByNode> DataPlanePeers::collect(const api::Call &call, const api::Re
 	case Kind::traffic:
 		return ItemsByNode{{"(data planes)", api::NodeReport::State::no_node,
 				    "each data plane keeps its own traffic history and DNS queries"}};
+	case Kind::history:
+		return FleetTotals(plane_.gather(Part::answer, report.path + '?' + report.query))
+			.reports(Part::answer);
+	case Kind::changes:
 	case Kind::raft_labels:
 		break;
 	}

@@ -26,6 +26,8 @@ v1::PackedItems packed_list(const v1::Observations &node, distribution::Observed
 		return node.group_hits();
 	case Part::threats:
 		return node.threats();
+	case Part::answer:
+		return node.answer();
 	case Part::rule_hits:
 		return node.has_rule_hits()
 			       ? node.rule_hits()

@@ -1,2 +1,2 @@
 # Console login with single sign-on or a one-time link.
-nw_component(login LINK nw_sessions nw_sso nw_host)
+nw_component(login LINK nw_users nw_sso nw_host)

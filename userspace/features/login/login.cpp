@@ -6,8 +6,8 @@
 
 namespace neuwerk::daemon {
 
-Login::Login(Context &context, ClusterNode &cluster, Sessions &sessions)
-    : cluster_(cluster), login_(sessions), links_(context, login_), sso_(context, login_)
+Login::Login(Context &context, ClusterNode &cluster, Sessions &sessions, Users &users)
+    : cluster_(cluster), login_(sessions), links_(context, login_), sso_(context, login_, users)
 {
 	sessions.on_login([this] {
 		if (has_store_)

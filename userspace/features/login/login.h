@@ -11,8 +11,8 @@ class ClusterNode;
 
 class Login final : public Component {
 public:
-	using Dependencies = Needs<ClusterNode, Sessions>;
-	Login(Context &context, ClusterNode &cluster, Sessions &sessions);
+	using Dependencies = Needs<ClusterNode, Sessions, Users>;
+	Login(Context &context, ClusterNode &cluster, Sessions &sessions, Users &users);
 
 	[[nodiscard]] Result<> start(Phase phase) override;
 	void add_routes(api::Routes &routes, api::Services &services) override;

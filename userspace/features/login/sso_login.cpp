@@ -10,6 +10,7 @@
 #include "controller/component/context.h"
 #include "controller/config/config.h"
 #include "features/login/sso/form.h"
+#include "features/users/users.h"
 
 #include <algorithm>
 
@@ -22,7 +23,7 @@ using sso::refuse;
 
 constexpr Duration discovery_lifetime = std::chrono::minutes(10);
 constexpr std::size_t used_state_limit_count = 1024, refusal_limit_bytes = 400;
-constexpr std::string_view unknown_provider = "provider_not_found";
+constexpr std::string_view unknown_provider = "provider_not_found", hint_prefix = "neuwerk_id_token=";
 
 api::Response redirect_to(const std::string &url)
 {
@@ -32,6 +33,15 @@ api::Response redirect_to(const std::string &url)
 std::string step_url(std::string_view base_url, const api::SsoProvider &provider, std::string_view step)
 {
 	return text(base_url, "/api/v1/auth/sso/", provider.id, '/', step);
+}
+
+// Only the logout receives this cookie. Proxies and providers refuse a longer token, so it is left out.
+std::string hint_cookie(const api::SsoProvider &provider, std::string_view id_token)
+{
+	constexpr std::size_t id_token_limit_bytes = 2800;
+	const bool is_kept = !id_token.empty() && id_token.size() <= id_token_limit_bytes;
+	return text(hint_prefix, is_kept ? sso::percent_encoded(id_token) : "; Max-Age=0",
+		    "; HttpOnly; Secure; SameSite=Strict; Path=", step_url("", provider, "logout"));
 }
 
 bool is_from_browser(const api::Request &request)
@@ -208,6 +218,10 @@ SsoLogin::Reply SsoLogin::callback(Exchange &exchange)
 	if (!session)
 		return refuse(api::error_response(session.error()).status, "token_mint_error",
 			      session.error().what);
+	// A revocation covers only earlier tokens, and the provider may have taken long to answer.
+	if (const auto current = provider_of(exchange.services, call); !current || !current->is_enabled)
+		return refuse(401, "provider_disabled", "sso provider disabled");
+	users_.set_name(sub, user->display_name);
 	log::info(printable(text("login: ", sub, " (", user->display_name, ") logged in",
 				 origin_of(call, provider), " with role ", user->role)));
 	api::Response response = redirect_to(login->next);
@@ -215,6 +229,8 @@ SsoLogin::Reply SsoLogin::callback(Exchange &exchange)
 	response.headers.emplace_back("set-cookie",
 				      text("neuwerk_name=", sso::percent_encoded(user->display_name),
 					   "; Secure; SameSite=Lax; Path=/"));
+	if (provider.logs_out_at_provider)
+		response.headers.emplace_back("set-cookie", hint_cookie(provider, user->id_token));
 	return response;
 }
 
@@ -229,9 +245,15 @@ SsoLogin::Reply SsoLogin::logout(Exchange &exchange)
 	if (endpoints->end_session.empty())
 		return refuse(400, "provider_config_invalid",
 			      "you are still logged in at the provider, which has no end_session_endpoint");
-	return redirect_to(sso::with_query(endpoints->end_session,
-					   {{"client_id", std::string(trimmed(provider.client_id))},
-					    {"post_logout_redirect_uri", exchange.base_url + "/login"}}));
+	sso::Form form{{"client_id", std::string(trimmed(provider.client_id))},
+		       {"post_logout_redirect_uri", exchange.base_url + "/login"}};
+	for (const std::string &cookie :
+	     sso::split_list(exchange.call.request.header("cookie").value_or(""), ';'))
+		if (cookie.starts_with(hint_prefix) && cookie != hint_prefix)
+			form.emplace_back("id_token_hint", cookie.substr(hint_prefix.size()));
+	api::Response response = redirect_to(sso::with_query(endpoints->end_session, form));
+	response.headers.emplace_back("set-cookie", hint_cookie(provider, ""));
+	return response;
 }
 
 api::Response SsoLogin::run(std::string_view name, Step step, api::Services &services, const api::Call &call)

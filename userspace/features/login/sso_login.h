@@ -13,11 +13,15 @@
 namespace neuwerk::daemon {
 
 struct Context;
+class Users;
 
 // Safe from every thread.
 class SsoLogin {
 public:
-	SsoLogin(Context &context, LoginContext &login) : context_(context), login_(login) {}
+	SsoLogin(Context &context, LoginContext &login, Users &users)
+	    : context_(context), login_(login), users_(users)
+	{
+	}
 
 	void add_routes(api::Routes &routes, api::Services &services);
 	void add_metrics(MetricsPage &page) const;
@@ -43,6 +47,7 @@ private:
 
 	Context &context_;
 	LoginContext &login_;
+	Users &users_;
 	ConcurrencyLimit requests_{sso_request_limit_count};
 
 	mutable std::mutex mutex_;

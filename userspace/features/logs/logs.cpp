@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "controller/config/proxy_socket.h"
 #include "features/dns/dns.h"
-#include "features/logs/admin_log.h"
+#include "features/changes/admin_requests.h"
 #include "features/logs/port_indexes.h"
 #include "features/logs/logs_config.h"
 #include "features/logs/records/json_line.h"
@@ -78,6 +78,24 @@ void log_request(logs::Router &router, const telemetry::ProxiedRequest &ended)
 	line.add("generation", request.generation());
 	line.add("reason", request.reason());
 	router.publish(topic::requests, line.finish());
+}
+
+void log_admin_request(logs::Router &router, const AdminRequest &ended)
+{
+	logs::JsonLine line(ended.is_login ? "login" : "admin_request",
+			    ended.is_success ? Severity::notice : Severity::warning, unix_ms(), router.node);
+	line.add("actor", ended.subject.sub);
+	line.add("service_account", ended.subject.service_account.value_or(""));
+	line.add("peer", ended.request.peer);
+	line.add("method", ended.method);
+	line.add("path", ended.request.path);
+	line.add("status", static_cast<std::uint64_t>(ended.status));
+	line.add("result", ended.is_success ? "success" : "failure");
+	for (const auto &[key, value] : ended.object)
+		line.add("object_" + key, value);
+	logs::Record record = line.finish();
+	record.may_use_reserve = ended.is_success && !ended.is_login; // Only an administrator can cause it.
+	router.publish(topic::admin, record);
 }
 
 void log_node_change(logs::Router &router, logs::JsonLine line)
@@ -163,6 +181,9 @@ void Logs::subscribe()
 	if (router_->wants(topic::requests))
 		subscriptions_.push_back(events.subscribe<telemetry::ProxiedRequest>(
 			"logs", [this](const auto &ended) { log_request(*router_, ended); }));
+	if (router_->wants(topic::admin))
+		subscriptions_.push_back(events.subscribe<AdminRequest>(
+			"logs", [this](const auto &ended) { log_admin_request(*router_, ended); }));
 	if (needs_backlog())
 		subscriptions_.push_back(
 			events.subscribe<telemetry::BacklogBatch>("logs", [this](const auto &next) {
@@ -234,13 +255,6 @@ Result<> Logs::swap_policy(const PolicySwap &swap, const std::function<Result<>(
 		line.add("revision", revision);
 	log_node_change(*router_, std::move(line));
 	return activated;
-}
-
-void Logs::watch_requests(api::Routes &routes, api::ServerOptions &options,
-			  const api::Authenticate &authenticate)
-{
-	if (router_->wants(topic::admin))
-		log_admin_requests(*router_, routes, options, authenticate);
 }
 
 } // namespace neuwerk::daemon

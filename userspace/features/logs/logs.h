@@ -36,10 +36,6 @@ public:
 	void add_metrics(MetricsPage &page) const override;
 	Result<> swap_policy(const PolicySwap &swap, const std::function<Result<>()> &activate) override;
 
-	// Makes a listener log its changes and logins.
-	void watch_requests(api::Routes &routes, api::ServerOptions &options,
-			    const api::Authenticate &authenticate);
-
 private:
 	[[nodiscard]] bool needs_backlog() const;
 	void subscribe();

@@ -139,9 +139,11 @@ Result<> Authenticator::admit(const identity::Subject &subject) const
 	return log_.read([&](const Restrictions &all) -> Result<> {
 		if (all.find_active(topic::token, subject.token_id, std::min(now_ms, token_now_ms)))
 			return fail(ErrorKind::unauthenticated, "token revoked");
-		if (const Restriction *user = all.find_active(topic::user, subject.sub, now_ms);
-		    user && subject.issued_s <= (start_of(*user, now_ms) + lead_ms) / 1000)
-			return fail(ErrorKind::unauthenticated, "user disabled");
+		for (const std::string &sub :
+		     {subject.sub, std::string(identity::provider_subject_of(subject.sub))})
+			if (const Restriction *user = all.find_active(topic::user, sub, now_ms);
+			    user && subject.issued_s <= (start_of(*user, now_ms) + lead_ms) / 1000)
+				return fail(ErrorKind::unauthenticated, "user disabled");
 		return {};
 	});
 }

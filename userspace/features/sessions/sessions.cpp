@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "controller/modes/raft/cluster_node.h"
 #include "controller/component/context.h"
+#include "features/sessions/created_tokens.h"
 #include "store/records/records.h"
 
 namespace neuwerk::daemon {
@@ -52,11 +53,17 @@ Sessions::Sessions(Context &context, ClusterNode &cluster, FabricNode &fabric)
 		     fabric.events(), context.now_ms)
 {
 	const auto commit = std::bind_front(&Sessions::await_commit, this);
+	const auto list_tokens = [this](const EventRequest &request, EmittedEvent &event) {
+		std::ranges::move(
+			created_token_warnings(cluster_.store(), request.subject, context_.now_ms()),
+			std::back_inserter(event.warnings));
+		return Result<>();
+	};
 	fabric.events().add_topics({{.name = topic::token,
 				     .prepare = std::bind_front(&Sessions::replace_token_by_id, this),
 				     .check = check_token_id,
 				     .on_local = commit},
-				    {.name = topic::user, .on_local = commit},
+				    {.name = topic::user, .check = list_tokens, .on_local = commit},
 				    {.name = topic::session, .is_internal = true}});
 	fabric.router().set_locator(
 		{context.config.gossip.session_fabric,

@@ -3,6 +3,7 @@
 
 #include "base/address.h"
 #include "base/text.h"
+#include "telemetry/usage/traffic_history.h"
 
 #include <algorithm>
 
@@ -48,6 +49,13 @@ void QueryReader::refuse(std::string_view key, std::string_view expected)
 	if (!refusal)
 		refusal = api::error_response(
 			400, neuwerk::text("invalid ", key, " value: ", text(key), ": expected ", expected));
+}
+
+std::size_t read_range(QueryReader &query)
+{
+	std::vector<std::string_view> choices;
+	std::ranges::transform(usage::ranges, std::back_inserter(choices), &usage::Range::name);
+	return query.choice("range", choices);
 }
 
 } // namespace neuwerk::daemon

@@ -18,6 +18,7 @@
 #include "store/records/records.h"
 #include "features/status/cluster_info_routes.h"
 #include "features/status/member_config.h"
+#include "features/status/node_route.h"
 #include "features/status/support_archive.h"
 #include "telemetry/events/traffic_events.h"
 #include "controller/supervision/backlog_reader.h"
@@ -155,6 +156,7 @@ void Status::stop()
 void Status::add_routes(api::Routes &routes, api::Services &services)
 {
 	api::add_status_routes(routes, services, reports_);
+	add_node_route(routes, context_.config);
 	add_traffic_routes(routes, services, traffic_);
 	api::add_cluster_info_routes(routes, services, fabric_.has_any() ? &fabric_ : nullptr, &leaderless_);
 	add_member_config_route(routes, services, context_.config, fabric_.links());

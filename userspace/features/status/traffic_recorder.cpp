@@ -59,7 +59,7 @@ void TrafficRecorder::sample()
 	const std::int64_t time_s = now_s();
 	if (!history.is_sample_due(time_s))
 		return;
-	usage::TrafficCounts totals{.new_flows = node_.flows_opened()};
+	usage::TrafficCounts totals{.new_flows = node_.flows_opened(), .denied_queries = denied_query_count_};
 	for (const auto &stage : {context_.enforcer.xdp_verdicts(), context_.enforcer.poller_verdicts()})
 		for (std::size_t verdict = 0; verdict < stage.size(); verdict++) {
 			totals.packets[verdict] += stage[verdict].packets;
@@ -137,6 +137,7 @@ void TrafficRecorder::on_denied_query(const telemetry::DeniedQuery &denial)
 	rules_.count(denial.group, denial.rule, denial.is_audited ? 0 : 1, time_s);
 	if (denial.is_audited)
 		return queries.on_audited_traffic();
+	denied_query_count_++;
 	denied_destinations.add(std::string(denial.name.empty() ? "." : denial.name), 1, time_s);
 	denied_clients.add(format_address(denial.client), 1, time_s);
 }

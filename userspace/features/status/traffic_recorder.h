@@ -49,6 +49,7 @@ private:
 	std::uint64_t saved_version_ = 0;
 	Instant save_due_{};
 	bool has_save_failed_ = false;
+	std::atomic<std::uint64_t> denied_query_count_ = 0;
 	telemetry::Subscriptions subscriptions_;
 };
 

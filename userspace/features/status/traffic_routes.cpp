@@ -18,7 +18,7 @@ constexpr std::string_view rule_hits_path = "/api/v1/policy/rule-hits/local";
 constexpr std::string_view traffic_history_schema = NW_ENVELOPE_SCHEMA R"("step_s": {"type": "integer"},
 "items": {"type": "array", "items": {"type": "object", "properties": {
 "time": {"type": "integer"}, "allowed": {"type": "integer"}, "denied": {"type": "integer"}, "dropped": {"type": "integer"},
-"allowed_bytes": {"type": "integer"}, "new_flows": {"type": "integer"},
+"allowed_bytes": {"type": "integer"}, "new_flows": {"type": "integer"}, "denied_queries": {"type": "integer"},
 "verdicts": {"type": "object", "additionalProperties": {"type": "integer"}}}}}}})";
 constexpr std::string_view top_denied_schema = NW_ENVELOPE_SCHEMA R"(
 "items": {"type": "array", "items": {"type": "object", "properties": {
@@ -44,13 +44,6 @@ api::Response with_items(Result<json::object> envelope, json::array items)
 api::Report traffic_report(const api::Call &call, std::string_view query)
 {
 	return {api::Report::Kind::traffic, call.request.path, text(query, "&consistency=local")};
-}
-
-std::size_t read_range(QueryReader &query)
-{
-	std::vector<std::string_view> choices;
-	std::ranges::transform(usage::ranges, std::back_inserter(choices), &usage::Range::name);
-	return query.choice("range", choices);
 }
 
 bool is_policy_denial(std::size_t verdict)
@@ -79,6 +72,7 @@ json::object step_json(std::int64_t time_s, const usage::TrafficCounts &counts)
 		{"dropped", dropped},
 		{"allowed_bytes", counts.allowed_bytes},
 		{"new_flows", counts.new_flows},
+		{"denied_queries", counts.denied_queries},
 		{"verdicts", std::move(verdicts)}};
 }
 
@@ -93,6 +87,8 @@ api::Response traffic_history(api::Services &services, TrafficRecorder &recorder
 		usage::TrafficCounts &step = steps[item.at("time").as_int64()];
 		step.allowed_bytes += item.at("allowed_bytes").to_number<std::uint64_t>();
 		step.new_flows += item.at("new_flows").to_number<std::uint64_t>();
+		if (const json::value *queries = item.as_object().if_contains("denied_queries"))
+			step.denied_queries += queries->to_number<std::uint64_t>();
 		const json::object &verdicts = item.at("verdicts").as_object();
 		for (std::size_t verdict = 0; verdict < step.packets.size(); verdict++)
 			if (const json::value *packets = verdicts.if_contains(model::verdict_name(verdict)))

@@ -25,6 +25,14 @@ struct Claims {
 	std::vector<std::string> roles;
 };
 
+// Returns "sso:ID:" for a user of a provider, or else `sub`. To disable that subject disables all its users.
+[[nodiscard]] constexpr std::string_view provider_subject_of(std::string_view sub)
+{
+	constexpr std::string_view prefix = "sso:";
+	const std::size_t end = sub.find(':', prefix.size());
+	return sub.starts_with(prefix) && end != std::string_view::npos ? sub.substr(0, end + 1) : sub;
+}
+
 struct Token {
 	std::string algorithm, kid;
 	Claims claims;

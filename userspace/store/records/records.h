@@ -32,6 +32,10 @@ inline constexpr std::string_view revocations = "auth/revoked/"; // + "token/" a
 inline constexpr std::string_view sso_providers = "auth/sso/providers/item/";
 inline constexpr std::string_view first_login = "auth/first_login"; // Unix time in milliseconds
 
+inline constexpr std::string_view sessions = "logins/session/";     // + jti
+inline constexpr std::string_view user_names = "logins/name/";      // + sub
+inline constexpr std::string_view client_labels = "clients/label/"; // + address
+
 inline constexpr std::string_view integrations = "integrations/item/";
 inline constexpr std::string_view integration_names = "integrations/name/"; // + name: the UUID
 
@@ -156,6 +160,9 @@ inline constexpr std::array kinds = {
 	Kind{key::secrets,                  "secret that config.yaml may refer to",  Form::envelope, Maker::person,   false, false, ""},
 	Kind{key::sso_providers,            "single sign-on provider",               Form::edited,   Maker::person,   true,  true,  ""},
 	Kind{key::first_login,              "time of the first console login",       Form::number,   Maker::neuwerkd, true,  false, ""},
+	Kind{key::sessions,                 "console session",                       Form::json,     Maker::neuwerkd, false, false, ""},
+	Kind{key::user_names,               "name of a single sign-on user",         Form::text,     Maker::neuwerkd, false, false, ""},
+	Kind{key::client_labels,            "label of a client",                     Form::text,     Maker::person,   false, false, ""},
 	Kind{key::integrations,             "integration",                           Form::edited,   Maker::person,   true,  true,  watchers},
 	Kind{key::integration_names,        "name of an integration",                Form::text,     Maker::neuwerkd, true,  true,  ""},
 	Kind{key::feed_definitions,         "feed",                                  Form::json,     Maker::person,   true,  false, ""},

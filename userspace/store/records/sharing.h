@@ -20,7 +20,7 @@ enum class Sharing {
 		     key::leaderless_versions, key::leaderless_contents})
 		if (record_key.starts_with(prefix))
 			return Sharing::local;
-	for (const std::string_view prefix : {key::token_uses, key::revocations, key::answers})
+	for (const std::string_view prefix : {key::token_uses, key::revocations, key::answers, key::sessions})
 		if (record_key.starts_with(prefix))
 			return Sharing::expiring;
 	return record_key.starts_with(key::policy) ? Sharing::policy : Sharing::lasting;

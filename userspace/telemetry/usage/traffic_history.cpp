@@ -48,6 +48,7 @@ void TrafficHistory::sample(const TrafficCounts &totals, std::int64_t now_s)
 			step.packets[verdict] += increase(totals_->packets[verdict], totals.packets[verdict]);
 		step.allowed_bytes += increase(totals_->allowed_bytes, totals.allowed_bytes);
 		step.new_flows += increase(totals_->new_flows, totals.new_flows);
+		step.denied_queries += increase(totals_->denied_queries, totals.denied_queries);
 		keep_between(steps_[range], now_s - ranges[range].length_s, now_s);
 	}
 	totals_ = totals;

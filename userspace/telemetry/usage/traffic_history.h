@@ -23,7 +23,7 @@ inline constexpr std::array<Range, 3> ranges{{{"15m", 900, 5}, {"1h", 3600, 30},
 
 struct TrafficCounts {
 	std::array<std::uint64_t, NW_VERDICT_COUNT> packets{};
-	std::uint64_t allowed_bytes = 0, new_flows = 0;
+	std::uint64_t allowed_bytes = 0, new_flows = 0, denied_queries = 0;
 };
 
 // Safe from every thread. All times are Unix time, and steps begin at the same times on every node.

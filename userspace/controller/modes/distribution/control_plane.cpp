@@ -34,6 +34,25 @@ tl::unexpected<Error> still_rolling_out(const Published &now, std::string_view c
 			 ": wait, or run `neuwerkctl config rollback`"));
 }
 
+v1::Fleet query_fleet(distribution::Distributor &distributor, const std::string &target, const Clock &clock)
+{
+	constexpr std::chrono::milliseconds poll_period(10);
+	v1::HistoryQuery query;
+	query.set_id(distribution::hash_of(crypto::random_uuid()) | 1);
+	query.set_target(target);
+	v1::Fleet fleet = distributor.fleet();
+	const Instant deadline = clock.now() + distribution::QueryTable::timeout;
+	for (std::size_t left = distributor.send_query(query); left > 0 && clock.now() < deadline;) {
+		if (auto answer = distributor.take_answer(query.id())) {
+			*fleet.add_observations() = std::move(*answer);
+			left--;
+		} else {
+			std::this_thread::sleep_for(poll_period);
+		}
+	}
+	return fleet;
+}
+
 } // namespace
 
 ControlPlane::ControlPlane(ControlPlaneDependencies deps)
@@ -62,13 +81,17 @@ void ControlPlane::stop()
 		publisher_->stop();
 }
 
-v1::Fleet ControlPlane::own_fleet(std::optional<distribution::ObservedPart> part) const
+v1::Fleet ControlPlane::own_fleet(std::optional<distribution::ObservedPart> part,
+				  const std::string &target) const
 {
+	if (publisher_ && part == distribution::ObservedPart::answer)
+		return query_fleet(publisher_->distributor(), target, deps_.clock);
 	return publisher_ ? publisher_->distributor().fleet(part) : v1::Fleet();
 }
 
 // The data planes of an unreachable member reconnect to the other members.
-GatheredFleet ControlPlane::gather(std::optional<distribution::ObservedPart> part) const
+GatheredFleet ControlPlane::gather(std::optional<distribution::ObservedPart> part,
+				   const std::string &target) const
 {
 	GatheredFleet all;
 	const auto state = deps_.cluster.state();
@@ -79,8 +102,9 @@ GatheredFleet ControlPlane::gather(std::optional<distribution::ObservedPart> par
 		for (const api::ClusterNode &node : state->nodes)
 			if (node.connected && !node.is_self)
 				others.push_back(node.node_id);
-	all.fleet = own_fleet(part);
-	const std::string query = part ? text("part=", static_cast<int>(*part)) : "";
+	all.fleet = own_fleet(part, target);
+	const std::string query =
+		part ? text("part=", static_cast<int>(*part), "&target=", crypto::to_base64url(target)) : "";
 	for (const auto &[member, answer] : api::ask_members(
 		     deps_.cluster, others, {"GET", {api::Method::get, own_fleet_path, query}, true})) {
 		const bool is_older_release = answer && answer->status == 404;

@@ -37,8 +37,11 @@ public:
 		return records_.published().value_or(Published()).is_rolling_out();
 	}
 	[[nodiscard]] Result<FleetStatus> status() const; // from all members that answer
-	[[nodiscard]] v1::Fleet own_fleet(std::optional<distribution::ObservedPart> part) const;
-	[[nodiscard]] GatheredFleet gather(std::optional<distribution::ObservedPart> part = {}) const;
+	// For the part `answer`, both send `target` as a HistoryQuery and wait for the data planes.
+	[[nodiscard]] v1::Fleet own_fleet(std::optional<distribution::ObservedPart> part,
+					  const std::string &target) const;
+	[[nodiscard]] GatheredFleet gather(std::optional<distribution::ObservedPart> part = {},
+					   const std::string &target = {}) const;
 	// Returns the status as soon as no delivery is pending, or after `timeout`.
 	[[nodiscard]] Result<FleetStatus> await_delivery(Duration timeout) const;
 	// Refuses a write that would bypass a roll-out by accident. Otherwise it returns warnings.

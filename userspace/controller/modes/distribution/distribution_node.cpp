@@ -75,9 +75,9 @@ void DistributionNode::subscribe()
 		return read;
 	};
 	policy_.policies().open_for_data_plane();
-	subscription_ = std::make_unique<Subscription>(
-		Subscription::Dependencies{context_.config, context_.files, policy_.policies(),
-					   context_.clock, unix_ms, vitals, context_.version, sets_});
+	subscription_ = std::make_unique<Subscription>(Subscription::Dependencies{
+		context_.config, context_.files, policy_.policies(), context_.clock, unix_ms, vitals,
+		context_.version, sets_, on_query});
 }
 
 void DistributionNode::open_control_plane(Membership &membership)

@@ -7,6 +7,10 @@
 #include "controller/modes/raft/cluster_node.h"
 #include "controller/supervision/poller_client.h"
 
+namespace neuwerk::v1 {
+class HistoryQuery;
+}
+
 namespace neuwerk::distribution {
 struct Vitals;
 }
@@ -31,6 +35,9 @@ public:
 
 	// `complete` adds what later components know. It is serialised with the control thread.
 	void on_vitals(std::function<void(distribution::Vitals &)> complete);
+	// Set it in a constructor. It runs on the thread of the stream, and must not block.
+	std::function<void(const v1::HistoryQuery &)> on_query;
+
 	[[nodiscard]] bool is_rolling_out() const;
 	// Both are null on a node without that role, and before the start.
 	[[nodiscard]] const ControlPlane *control_plane() const

@@ -80,9 +80,11 @@ Response roll_back_config(Services &services, ControlPlane &control_plane, const
 Result<std::string> own_fleet_body(const ControlPlane &plane, const Call &call)
 {
 	using distribution::ObservedPart;
-	const auto part = parse_number(call.query_value("part").value_or(""),
-				       static_cast<int>(ObservedPart::rule_hits));
-	return plane.own_fleet(part ? std::optional(static_cast<ObservedPart>(*part)) : std::nullopt)
+	const auto part =
+		parse_number(call.query_value("part").value_or(""), static_cast<int>(ObservedPart::answer));
+	return plane
+		.own_fleet(part ? std::optional(static_cast<ObservedPart>(*part)) : std::nullopt,
+			   crypto::from_base64url(call.query_value("target").value_or("")).value_or(""))
 		.SerializeAsString();
 }
 

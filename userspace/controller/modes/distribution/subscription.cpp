@@ -36,7 +36,8 @@ Subscription::Subscription(Dependencies deps)
 		.vitals = [this] { return vitals(); },
 		.relay = relay_ ? &relay_->distributor : nullptr,
 		.lists = {std::bind_front(&NamedSets::lists, &deps_.sets),
-			  std::bind_front(&Subscription::replace_lists, this)}});
+			  std::bind_front(&Subscription::replace_lists, this)},
+		.on_query = deps_.on_query});
 	status_ = subscriber_->status();
 	if (!status_.report.has_release())
 		enforce_boot_policy();
@@ -76,6 +77,7 @@ v1::NodeFacts Subscription::describe_node() const
 	node.set_node_id(node_id.value_or(crypto::random_uuid()));
 	node.set_hostname(distribution::is_node_id(hostname.data()) ? hostname.data() : "");
 	node.set_version(deps_.version);
+	node.set_answers_queries(true);
 	node.set_instance_id(crypto::random_uuid());
 	node.set_heartbeat_ms(distribution::in_ms(config_.heartbeat_interval));
 	node.set_has_data_ports(!deps_.config.dataplane.ports.empty());

@@ -26,6 +26,7 @@ public:
 		std::function<distribution::Vitals()> vitals;
 		std::string version; // of this program
 		NamedSets &sets;
+		std::function<void(const v1::HistoryQuery &)> on_query;
 	};
 	// Enforces the cached policy, or else the boot policy. Do not call it from a task of the control
 	// loop.

@@ -80,12 +80,14 @@ Result<> add_revocations(const state::Store &store, v1::TrustList &list)
 Result<> check_not_revoked(const v1::TrustList &list, const identity::Claims &claims)
 {
 	const std::uint64_t id = distribution::hash_of(claims.token_id),
-			    subject = distribution::hash_of(claims.subject);
+			    subject = distribution::hash_of(claims.subject),
+			    provider = distribution::hash_of(identity::provider_subject_of(claims.subject));
 	if (std::ranges::count(list.revoked_tokens(), id) != 0 ||
 	    (claims.service_account && std::ranges::count(list.account_tokens(), id) == 0))
 		return fail(ErrorKind::unauthenticated, "token revoked");
 	for (const auto &user : list.disabled_users())
-		if (user.subject() == subject && claims.issued_s <= user.since_s())
+		if ((user.subject() == subject || user.subject() == provider) &&
+		    claims.issued_s <= user.since_s())
 			return fail(ErrorKind::unauthenticated, "user disabled");
 	return {};
 }

@@ -37,6 +37,8 @@ Result<> check_times(const Claims &claims, std::int64_t now_s)
 	const auto left_s = seconds_until(claims, "exp", now_s);
 	if (!left_s)
 		return fail(ErrorKind::unauthenticated, "it has no expiry (exp)");
+	if (!seconds_until(claims, "iat", now_s))
+		return fail(ErrorKind::unauthenticated, "it has no time of issue (iat)");
 	if (*left_s < -clock_leeway_s)
 		return fail(ErrorKind::unauthenticated,
 			    text("it expired ", std::llround(-*left_s), " s ago", advice));
@@ -88,6 +90,13 @@ std::vector<std::string> claim_list(const Claims &claims, std::string_view name)
 		std::ranges::transform(value->get_array(), std::back_inserter(items), scalar_text);
 		return items;
 	}
+	if (const json::value *value = find_claim(claims, name); value && value->is_object()) {
+		std::vector<std::string> keys;
+		for (const auto &[key, granted] : value->get_object())
+			if (granted != false && !granted.is_null())
+				keys.emplace_back(key);
+		return keys;
+	}
 	const std::string list = claim_text(claims, name);
 	const bool is_ldap_name = list.find('=') != std::string::npos; // "cn=admins,dc=example"
 	return is_ldap_name ? std::vector{list} : split_list(list, ',');
@@ -103,6 +112,10 @@ Result<> check_id_token(const Claims &claims, const ExpectedClaims &expected)
 	if (!is_for_client(claims, expected.client_id))
 		return fail(ErrorKind::unauthenticated,
 			    text("its audience is not the client ", expected.client_id));
+	if (const json::array *audiences = claims.at("aud").if_array();
+	    audiences && audiences->size() > 1 && !find_claim(claims, "azp"))
+		return fail(ErrorKind::unauthenticated,
+			    "it has several audiences and no authorised party (azp)");
 	if (claim_text(claims, "nonce") != expected.nonce)
 		return fail(ErrorKind::unauthenticated, "its nonce does not belong to this login");
 	return check_times(claims, expected.now_s);

@@ -12,7 +12,7 @@ using Claims = json::object;
 [[nodiscard]] const json::value *find_claim(const Claims &claims, std::string_view name);
 // Returns a string, number or boolean as text, and anything else as "".
 [[nodiscard]] std::string claim_text(const Claims &claims, std::string_view name);
-// Reads an array, or a string with commas.
+// Reads an array, the keys of an object, or a string with commas.
 [[nodiscard]] std::vector<std::string> claim_list(const Claims &claims, std::string_view name);
 
 struct ExpectedClaims {

@@ -30,11 +30,6 @@ bool is_email_the_subject(const SsoProvider &provider)
 	       trimmed(provider.subject_claim) == email_claim_of(provider);
 }
 
-bool is_google(const SsoProvider &provider)
-{
-	return provider.kind == "google" || trimmed(provider.issuer_url).starts_with(api::google_issuer);
-}
-
 // Ignores case and one leading `prefix`. Keycloak writes a top-level group as "/admins".
 bool lists_any(const Names &list, const Names &names, char prefix)
 {
@@ -60,13 +55,6 @@ std::string_view why_unverified(const SsoProvider &provider, const Claims &claim
 	if (is_google(provider) && !find_claim(claims, "hd") && !email.ends_with("@gmail.com"))
 		return "the account belongs to no Google Workspace (claim hd)";
 	return "";
-}
-
-// Anyone can get an account at Google or GitHub.
-bool requires_mapping(const SsoProvider &provider)
-{
-	const bool is_public = is_google(provider) || provider.kind == "github";
-	return provider.requires_role_mapping.value_or(is_public && provider.allowed_email_domains.empty());
 }
 
 std::string_view role_by_subject_or_group(const SsoProvider &provider, const Claims &claims,
@@ -142,6 +130,14 @@ Outcome<User> map_user(const SsoProvider &provider, const Claims &claims)
 			    lists_any(provider.cluster_view_groups,
 				      claim_list(claims, groups_claim_of(provider)), '/')};
 	});
+}
+
+bool has_safe_role(const SsoProvider &provider, const Claims &claims)
+{
+	const auto user = map_user(provider, claims);
+	return user && (user->role == "readonly" ||
+			!role_by_subject_or_group(provider, claims, user->subject).empty() ||
+			(provider.readonly_groups.empty() && provider.readonly_email_domains.empty()));
 }
 
 bool uses_groups(const SsoProvider &provider)

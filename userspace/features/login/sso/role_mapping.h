@@ -14,6 +14,9 @@ namespace neuwerk::sso {
 
 [[nodiscard]] Outcome<User> map_user(const SsoProvider &provider, const Claims &claims);
 
+// Returns whether these claims give a role that further claims could not reduce.
+[[nodiscard]] bool has_safe_role(const SsoProvider &provider, const Claims &claims);
+
 [[nodiscard]] bool uses_groups(const SsoProvider &provider);
 [[nodiscard]] bool uses_email(const SsoProvider &provider);
 // Returns true if the provider's settings refer to a claim that is missing.

@@ -107,10 +107,11 @@ Outcome<Claims> oidc_claims(const CodeFlow &flow, const json::object &tokens, st
 				: fail(ErrorKind::unavailable,
 				       "the userinfo endpoint returned no JSON object");
 	};
-	const auto added = api::get_from_provider(flow.provider, flow.endpoints.userinfo,
-						  claim_text(tokens, "access_token"))
-				   .and_then(add);
-	if (!added)
+	const auto body = api::get_from_provider(flow.provider, flow.endpoints.userinfo,
+						 claim_text(tokens, "access_token"));
+	if (!body && has_safe_role(flow.provider, claims)) // AD FS refuses this request.
+		return claims;
+	if (const auto added = body.and_then(add); !added)
 		return refuse(401, unresolved, added.error().what, displayed(claims));
 	return claims;
 }
@@ -137,7 +138,10 @@ Outcome<User> authenticate(const CodeFlow &flow, const Grant &grant, std::int64_
 		return refuse(401, "token_exchange_failed", "token exchange failed: " + tokens.error().what);
 	if (flow.provider.kind != "github")
 		return oidc_claims(flow, *tokens, now_s).and_then([&](const Claims &claims) {
-			return map_user(flow.provider, claims);
+			return map_user(flow.provider, claims).map([&](User user) {
+				user.id_token = claim_text(*tokens, "id_token");
+				return user;
+			});
 		});
 	const auto claims = github_claims(flow, claim_text(*tokens, "access_token"));
 	return claims ? map_user(flow.provider, *claims) : refuse(401, unresolved, claims.error().what);

@@ -11,6 +11,7 @@ using api::SsoEndpoints, api::SsoProvider;
 struct User {
 	std::string subject, display_name, role;
 	bool may_view_cluster;
+	std::string id_token = {};
 };
 
 struct CodeFlow {

@@ -1,0 +1,98 @@
+// Implements `neuwerkctl client`, which lists, summarises and labels clients.
+#include "nouns.h"
+#include "base/text.h"
+
+namespace neuwerk::cli {
+
+namespace {
+
+std::string client_path(const Session &session)
+{
+	return "/api/v1/clients/" + escaped(session.words.get("ADDRESS"));
+}
+
+Result<> show_with_coverage(const Session &session, const std::string &path, const Session::Render &render)
+{
+	return session.show(path, [&](const Json &answer) {
+		for (const std::string &warning : node_warnings(answer))
+			session.warn(warning);
+		if (answer["truncated"].truth())
+			session.warn("only a part of the records is counted: choose a shorter period");
+		return render(answer);
+	});
+}
+
+Result<> show_client(Session &session)
+{
+	Query query(client_path(session) + "/summary");
+	const auto client = add_period(session, query).and_then([&] {
+		return session.client().get(client_path(session));
+	});
+	if (!client)
+		return tl::unexpected(client.error());
+	return show_with_coverage(session, query.path(), [&](Json summary) {
+		summary.set("client", client->json);
+		if (!session.is_table())
+			return structured(summary, session.style.format);
+		return text(described(client->json, session.style), '\n',
+			    listed(summary["destinations"],
+				   {{"DESTINATION", "name"},
+				    {"SERVICE", "service"},
+				    {"DIRECTION", "direction"},
+				    {"COUNT", "count"},
+				    {"BYTES OUT", "bytes_out"},
+				    {"BYTES IN", "bytes_in"}},
+				   "no connections", session.style),
+			    '\n',
+			    listed(summary["denials"],
+				   {{"DESTINATION", "name"},
+				    {"SERVICE", "service"},
+				    {"VERDICT", "verdict"},
+				    {"COUNT", "count"}},
+				   "no denials", session.style));
+	});
+}
+
+Result<> label_client(Session &session)
+{
+	const Json body = Json::object({{"label", session.words.get("LABEL")}});
+	return session.client()
+		.send_json("PUT", client_path(session) + "/label", body)
+		.map([&](const Answer &) {
+			session.done(session.words.get("LABEL").empty() ? "removed the label"
+									: "saved the label",
+				     body);
+		});
+}
+
+Result<> list_clients(Session &session)
+{
+	return show_with_coverage(session, "/api/v1/clients",
+				  as_list(session.style,
+					  {{"ADDRESS", "address"},
+					   {"LABEL", "label"},
+					   {"WORKLOAD", "workload"},
+					   {"GROUP", "group"},
+					   {"RECORDS", "records"}},
+					  "no clients", "items"));
+}
+
+} // namespace
+
+std::vector<Command> clients_commands()
+{
+	const Option address{.name = "ADDRESS", .help = "Address of the client", .required = true};
+	return {{.words = "client list",
+		 .help = "List the most recent clients in the history",
+		 .run = list_clients},
+		{.words = "client show",
+		 .help = "Show a client's destinations and denials, by default for 24 hours",
+		 .options = {address, since_option(), until_option()},
+		 .run = show_client},
+		{.words = "client label",
+		 .help = "Name a client",
+		 .options = {address, {.name = "LABEL", .help = "Name; without one, the label is removed"}},
+		 .run = label_client}};
+}
+
+} // namespace neuwerk::cli

@@ -1,0 +1,196 @@
+// Implements `neuwerkctl history` and `neuwerkctl changes`, which read their results in pages.
+#include "nouns.h"
+#include "base/address.h"
+#include "base/text.h"
+
+#include <set>
+
+namespace neuwerk::cli {
+
+namespace {
+
+constexpr std::uint64_t searched_limit_count = 1'000'000, searched_default_count = 100;
+
+// Each option is the parameter of the same name.
+const std::vector<Option> history_filters{
+	{.name = "--client", .value = "NETWORK", .help = "Filter by client address or network"},
+	{.name = "--name", .value = "HOST", .help = "Filter by hostname or wildcard"},
+	{.name = "--address", .value = "NETWORK", .help = "Filter by remote address or network"},
+	{.name = "--port",
+	 .value = "PORT",
+	 .help = "Filter by the server's port",
+	 .max = UINT16_MAX,
+	 .min = 1},
+	{.name = "--group", .value = "GROUP", .help = "Filter by source group"},
+	{.name = "--rule", .value = "RULE", .help = "Filter by rule, or by GROUP/RULE"},
+	{.name = "--verdict",
+	 .value = "VERDICT",
+	 .help = "Filter by verdict",
+	 .choices = {"allowed", "audited", "denied"}},
+	{.name = "--kind",
+	 .value = "KIND",
+	 .help = "Filter by kind",
+	 .choices = {"connection", "dns", "request"}}};
+
+std::vector<Option> with_search_options(std::vector<Option> options)
+{
+	options.insert(options.end(),
+		       {since_option(),
+			until_option(),
+			{.name = "--search", .value = "TEXT", .help = "Filter by a part of any text"},
+			{.name = "-n,--limit",
+			 .value = "LIMIT",
+			 .help = "Maximum number of records (default 100)",
+			 .max = searched_limit_count,
+			 .min = 1}});
+	return options;
+}
+
+// `take` returns the number of records in a page.
+Result<> for_each_page(const Session &session, Query query,
+		       const std::function<std::uint64_t(const Answer &)> &take)
+{
+	if (auto added = add_period(session, query); !added)
+		return added;
+	for (const Option &option : history_filters)
+		query.add(option.name.substr(2), session.words.get(option.name));
+	query.add("search", session.words.get("--search"));
+	std::uint64_t left = parse_number(session.words.get("--limit"), searched_limit_count)
+				     .value_or(searched_default_count);
+	std::set<std::string> warnings;
+	std::string cursor;
+	for (bool is_first = true; left > 0 && (is_first || !cursor.empty()); is_first = false) {
+		const auto page = session.client().get(
+			Query(query).add("limit", text(left)).add("cursor", cursor).path());
+		if (!page)
+			return tl::unexpected(page.error());
+		left -= std::min(left, take(*page));
+		cursor = page->json["next"].text() + page->response.header("x-neuwerk-next");
+		for (const auto &list : {page->response.all("x-neuwerk-warning"), node_warnings(page->json)})
+			for (const std::string &warning : list)
+				if (warnings.insert(warning).second)
+					session.warn(warning);
+	}
+	if (!cursor.empty())
+		session.warn("older records are not shown: raise --limit");
+	return {};
+}
+
+Result<Json::Array> all_records(const Session &session, const char *path)
+{
+	Json::Array records;
+	const auto take = [&](const Answer &page) {
+		std::ranges::copy(page.json["items"].items(), std::back_inserter(records));
+		return page.json["items"].items().size();
+	};
+	return for_each_page(session, Query(path), take).map([&] { return std::move(records); });
+}
+
+Result<> export_history(const Session &session)
+{
+	bool has_header = false;
+	return for_each_page(session, Query("/api/v1/history").add("csv", "true"), [&](const Answer &page) {
+		const std::string_view all = page.response.body, rows = all.substr(all.find('\n') + 1);
+		session.print(std::exchange(has_header, true) ? rows : all);
+		return static_cast<std::uint64_t>(std::ranges::count(rows, '\n'));
+	});
+}
+
+std::string history_table(const Json::Array &records)
+{
+	Table table(
+		{"TIME", "CLIENT", "VERDICT", "DESTINATION", "SERVICE", "RULE", "COUNT", "BYTES", "DETAIL"});
+	for (const Json &record : records) {
+		const auto field = [&](const char *key) { return record[key].text(); };
+		const std::string remote = text(field("direction") == "inbound" ? "from " : "",
+						field(field("hostname").empty() ? "address" : "hostname"));
+		const std::string service =
+			field("protocol") + (field("port") == "0" ? "" : '/' + field("port"));
+		table.add(
+			{format_time(static_cast<std::int64_t>(record["time_ms"].number() / 1000)),
+			 field("client"), field("verdict"), record["aggregated"].truth() ? "(many)" : remote,
+			 service.empty() ? field("kind") : service,
+			 field("group") + (field("rule").empty() ? "" : '/' + field("rule")), field("count"),
+			 text(record["bytes_out"].number() + record["bytes_in"].number()), field("detail")});
+	}
+	return records.empty() ? "no records\n" : table.text();
+}
+
+Result<> show_history(Session &session)
+{
+	if (session.words.has("--csv"))
+		return export_history(session);
+	return all_records(session, "/api/v1/history").map([&](const Json::Array &records) {
+		session.print(session.is_table() ? history_table(records)
+						 : structured_list(records, session.style.format));
+	});
+}
+
+Result<> show_changes(Session &session)
+{
+	return all_records(session, "/api/v1/changes").map([&](const Json::Array &records) {
+		session.print(listed(records,
+				     {{"TIME", "time"},
+				      {"KIND", "kind"},
+				      {"AUTHOR", "author"},
+				      {"FROM", "peer"},
+				      {"REQUEST", "request"},
+				      {"DETAIL", "detail"}},
+				     "no changes", session.style));
+	});
+}
+
+} // namespace
+
+Option since_option()
+{
+	return {.name = "--since",
+		.value = "TIME",
+		.help = "Start, such as 12h, yesterday or '2030-01-31 22:00'"};
+}
+
+Option until_option()
+{
+	return {.name = "--until", .value = "TIME", .help = "End, in the same forms"};
+}
+
+Result<> add_period(const Session &session, Query &query)
+{
+	for (const std::string option : {"--since", "--until"}) {
+		if (!session.words.has(option))
+			continue;
+		const auto time_s = parse_time_s(session.words.get(option), session.world.now_s());
+		if (!time_s)
+			return fail(ErrorKind::invalid_argument, text(option, ": ", time_s.error().what));
+		query.add(option.substr(2), text(std::max<std::int64_t>(*time_s, 0)));
+	}
+	return {};
+}
+
+std::vector<std::string> node_warnings(const Json &answer)
+{
+	std::vector<std::string> warnings;
+	for (const Json &fault : answer["node_errors"].items())
+		warnings.push_back(
+			text("node ", fault["node_id"].text(), " did not answer: ", fault["error"].text()));
+	return warnings;
+}
+
+std::vector<Command> history_commands()
+{
+	std::vector<Option> options = with_search_options(history_filters);
+	options.push_back({.name = "--csv", .help = "Print CSV for a spreadsheet"});
+	return {{.words = "history",
+		 .help = "Search past connections, DNS queries, denials and requests",
+		 .options = options,
+		 .run = show_history},
+		{.words = "changes",
+		 .help = "List administrative changes, logins and refusals",
+		 .options = with_search_options({{.name = "--kind",
+						  .value = "KIND",
+						  .help = "Filter by kind",
+						  .choices = {"change", "login", "refusal"}}}),
+		 .run = show_changes}};
+}
+
+} // namespace neuwerk::cli

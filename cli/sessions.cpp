@@ -1,0 +1,59 @@
+// Implements `neuwerkctl auth session`, which lists and ends console sessions.
+#include "nouns.h"
+
+namespace neuwerk::cli {
+
+namespace {
+
+Result<> list_sessions(Session &session)
+{
+	return session.show("/api/v1/auth/sessions", [&](const Json &answer) {
+		Json::Array rows = answer.items();
+		for (Json &row : rows)
+			if (session.is_table())
+				row.set("started",
+					format_time(static_cast<std::int64_t>(row["started"].number())));
+		return listed(rows,
+			      {{"ID", "id"},
+			       {"NAME", "name"},
+			       {"ROLE", "role"},
+			       {"METHOD", "method"},
+			       {"FROM", "peer"},
+			       {"STARTED", "started"},
+			       {"SUBJECT", "sub"}},
+			      "no sessions", session.style);
+	});
+}
+
+Result<> end_session(Session &session)
+{
+	const std::string id = session.words.get("ID");
+	return session.client()
+		.send_json("DELETE", "/api/v1/auth/sessions/" + escaped(id), {})
+		.map([&](const Answer &answer) {
+			session.done("ended session " + id, Json::object({{"id", id}, {"ended", true}}));
+			for (const std::string &warning : answer.response.all("x-neuwerk-warning"))
+				session.warn(warning);
+		});
+}
+
+} // namespace
+
+std::vector<Command> sessions_commands()
+{
+	return {{.words = "auth session list", .help = "List the console sessions", .run = list_sessions},
+		{.words = "auth session end",
+		 .help = "End a session, and revoke the token with which it began",
+		 .options = {{.name = "ID", .help = "Session id", .required = true}},
+		 .run = end_session},
+		{.words = "auth session end-all",
+		 .help = "End all sessions of a user, and list the tokens that the user created",
+		 .options = {{.name = "SUBJECT",
+			      .help = "Subject from `auth session list`; it is not checked",
+			      .required = true}},
+		 .run = [](Session &session) {
+			 return emit_event(session, "user.disabled", session.words.get("SUBJECT"), "");
+		 }}};
+}
+
+} // namespace neuwerk::cli

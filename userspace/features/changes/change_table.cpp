@@ -1,0 +1,93 @@
+// Numbers the entries of each kind, and deletes the oldest.
+#include "features/changes/change_table.h"
+
+#include "base/json_fields.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "base/timestamps.h"
+#include "telemetry/history/rows.h"
+
+#include <random>
+
+namespace neuwerk::daemon {
+
+Result<storage::Statement> ChangeTable::prepare(std::string_view sql)
+{
+	if (database_)
+		return database_->prepare(sql);
+	auto opened =
+		storage::Database::open({.path = path_, .durability = storage::Durability::checkpoints});
+	return opened
+		.and_then([](storage::Database &database) {
+			return database.format("changes", changes_format, changes_format);
+		})
+		.and_then([&](std::int64_t format) {
+			return format > 0 ? Result<>()
+					  : opened->execute(text(
+						    "BEGIN; CREATE TABLE changes (kind INTEGER, number "
+						    "INTEGER, time_ms INTEGER, id INTEGER, entry TEXT, "
+						    "UNIQUE (kind, number)); CREATE INDEX changes_by_time ON "
+						    "changes (time_ms, id); PRAGMA user_version = ",
+						    changes_format, "; COMMIT"));
+		})
+		.and_then([&] {
+			database_ = std::make_unique<storage::Database>(std::move(*opened));
+			return database_->prepare(sql);
+		});
+}
+
+Result<> ChangeTable::add(Kind kind, std::int64_t time_ms, boost::json::object entry)
+{
+	const auto index = static_cast<std::size_t>(kind);
+	const std::int64_t id = std::random_device()();
+	entry.insert({{"kind", kind_names.at(index)},
+		      {"time", format_time(time_ms)},
+		      {"time_ms", time_ms},
+		      {"id", id}});
+	const std::string json = boost::json::serialize(entry),
+			  last = text("(SELECT max(number) FROM changes WHERE kind = ", index, ')');
+	const auto insert = [&] {
+		return prepare(text("INSERT INTO changes VALUES (", index, ", 1 + ifnull(", last,
+				    ", 0), ?, ?, ?)"))
+			.and_then([&](storage::Statement &&statement) {
+				return statement.bind(1, time_ms).bind(2, id).bind_text(3, json).run();
+			})
+			.and_then([&] {
+				return database_->execute(text("DELETE FROM changes WHERE kind = ", index,
+							       " AND number <= ", last, " - ",
+							       limit_counts.at(index)));
+			});
+	};
+	const std::scoped_lock lock(mutex_);
+	if (Result<> done = insert(); done || done.error().kind != ErrorKind::corrupt)
+		return done;
+	database_.reset();
+	return storage::set_aside(path_, time_ms).and_then([&](const std::string &kept) {
+		log::warning("the list of changes is damaged, and starts again; the old file is " + kept);
+		return insert();
+	});
+}
+
+Result<boost::json::array> ChangeTable::list(const history::Filter &filter, std::optional<Kind> kind,
+					     std::size_t limit)
+{
+	const std::scoped_lock lock(mutex_);
+	auto statement = prepare(text("SELECT entry FROM changes WHERE time_ms >= ? AND (time_ms, id) < (?, "
+				      "?) AND instr(lower(entry), ?)",
+				      kind ? text(" AND +kind = ", static_cast<int>(*kind)) : "",
+				      " ORDER BY time_ms DESC, id DESC"));
+	if (statement)
+		statement->bind(1, filter.since_ms)
+			.bind(2, filter.before.time_ms)
+			.bind(3, filter.before.id)
+			.bind_text(4, filter.word);
+	boost::json::array items;
+	const auto take = [&](const storage::Statement &row) {
+		if (auto entry = json_fields::object_of(row.bytes(0)))
+			items.emplace_back(std::move(*entry));
+		return items.size() <= limit;
+	};
+	return history::for_each_row(std::move(statement), take).map([&] { return std::move(items); });
+}
+
+} // namespace neuwerk::daemon

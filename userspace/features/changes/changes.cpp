@@ -1,0 +1,122 @@
+// Writes each change to the log and to the table, and merges the tables of all members.
+#include "features/changes/changes.h"
+
+#include "base/log.h"
+#include "base/printable.h"
+#include "controller/config/node_name.h"
+#include "controller/policy/policy_component.h"
+#include "features/changes/change_table.h"
+#include "features/history/views.h"
+#include "features/users/users.h"
+
+namespace neuwerk::daemon {
+
+namespace {
+
+// clang-format off
+constexpr std::string_view changes_schema = NW_ENVELOPE_SCHEMA R"("next": {"type": ["string", "null"]},
+"items": {"type": "array", "items": {"type": "object", "properties": {"time": {"type": "string", "format": "date-time"},
+"time_ms": {"type": "integer"}, "id": {"type": "integer"}, "kind": {"type": "string", "enum": ["change", "login", "refusal"]},
+"node": {"type": "string"}, "author": {"type": "string"}, "sub": {"type": "string"}, "peer": {"type": "string"},
+"action": {"type": "string"}, "request": {"type": "string"}, "detail": {"type": "string"}, "status": {"type": "integer"}}}}}})";
+// clang-format on
+
+std::string short_text(std::string_view value)
+{
+	return printable(
+		printable(value.substr(0, history::text_limit_bytes)).substr(0, history::text_limit_bytes));
+}
+
+} // namespace
+
+Changes::Changes(Context &context, PolicyComponent &policy, Users &users)
+    : context_(context), users_(users),
+      table_(std::make_unique<ChangeTable>(context.config.paths.state + "/changes.db"))
+{
+	policy.on_reload([this] {
+		report(table_->add(ChangeTable::Kind::change, context_.now_ms(),
+				   {{"node", own_node_name(context_.config)},
+				    {"author", "neuwerkd"},
+				    {"action", "Reload"},
+				    {"detail", "config.yaml and policy.file were read again"}}));
+	});
+}
+
+Changes::~Changes() = default;
+
+void Changes::report(const Result<> &stored)
+{
+	if (!has_failed_.exchange(!stored) && !stored)
+		log::warning("changes appear only in this log: " + stored.error().what);
+}
+
+void Changes::record(const AdminRequest &ended)
+{
+	using Kind = ChangeTable::Kind;
+	context_.events.publish([&] { return ended; });
+	if (ended.request.path.starts_with("/api/v1/caches/")) // These hold the data of applications.
+		return;
+	const Kind kind = !ended.is_success ? Kind::refusal : ended.is_login ? Kind::login : Kind::change;
+	const std::string sub = short_text(ended.subject.sub),
+			  author = short_text(users_.name_of(ended.subject.sub)),
+			  request = short_text(text(ended.method, ' ', ended.request.path));
+	std::string detail = ended.reason;
+	for (const auto &[key, value] : ended.object)
+		detail += text(detail.empty() ? "" : ", ", key, ' ', short_text(value));
+	if (kind == Kind::login)
+		users_.on_login(ended.subject, ended.request.peer);
+	if (kind == Kind::change)
+		log::info(text("change by ", author, author == sub ? "" : text(" (", sub, ')'), " from ",
+			       ended.request.peer, ": ", request, detail.empty() ? "" : ": ", detail));
+	report(table_->add(
+		kind, context_.now_ms(),
+		{{"node", own_node_name(context_.config)},
+		 {"author", author},
+		 {"sub", sub},
+		 {"peer", ended.request.peer},
+		 {"action", ended.is_login ? "Log in" : ended.summary.substr(0, ended.summary.find(';'))},
+		 {"request", request},
+		 {"detail", detail},
+		 {"status", ended.status}}));
+}
+
+api::Response Changes::list(api::Services &services, const api::Call &call)
+{
+	QueryReader query(call);
+	const history::Filter filter = read_times_and_word(query);
+	const auto kind = query.enumerator<ChangeTable::Kind>("kind", ChangeTable::kind_names);
+	const std::size_t limit = read_page_size(query);
+	if (query.refusal)
+		return *query.refusal;
+	const auto own = table_->list(filter, kind, limit);
+	if (!own || call.request.path.ends_with("/local"))
+		return api::own_report(own.map(
+			[](const boost::json::array &items) { return boost::json::serialize(items); }));
+	history::Page page(limit);
+	const auto add = std::bind_front(&history::Page::add, &page);
+	std::ranges::for_each(*own, add);
+	const auto coverage = api::visit_peer_items(
+		services, call, {api::Report::Kind::changes, "/api/v1/changes/local", call.request.query},
+		add);
+	return coverage ? api::Response{.body = boost::json::serialize(page.finish(*coverage))}
+			: api::error_response(coverage.error());
+}
+
+void Changes::add_routes(api::Routes &routes, api::Services &services)
+{
+	for (const auto &[path, summary] :
+	     {std::pair("/api/v1/changes", "List administrative changes, logins and refusals, newest first"),
+	      {"/api/v1/changes/local", "Internal: list the changes of this member"}})
+		routes.push_back(
+			{.method = api::Method::get,
+			 .path = path,
+			 .access = api::Access::admin,
+			 .reads = api::Reads::no_body,
+			 .documentation = {.tag = "Diagnostics",
+					   .summary = summary,
+					   .response = changes_schema,
+					   .query = {"since", "until", "kind", "search", "limit", "cursor"}},
+			 .handle = std::bind_front(&Changes::list, this, std::ref(services))});
+}
+
+} // namespace neuwerk::daemon

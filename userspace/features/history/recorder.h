@@ -1,0 +1,49 @@
+// Turns the events of the feed, and the open flows, into records.
+#pragma once
+
+#include "features/history/connections.h"
+#include "features/logs/records/denial_merger.h"
+#include "features/status/status.h"
+#include "telemetry/events/traffic_events.h"
+
+namespace neuwerk::daemon {
+
+class HistoryRecorder {
+public:
+	HistoryRecorder(Context &context, PolicyComponent &policy, Dns &dns, Status &status,
+			history::Aggregator &aggregator);
+	// Call it regularly, from one thread.
+	void scan_flows_if_due();
+
+private:
+	static constexpr std::size_t answer_limit_count = 32'768;
+	// A large flow table is scanned less often.
+	static constexpr Duration scan_pause_min = std::chrono::minutes(1),
+				  scan_pause_per_flow = std::chrono::milliseconds(5);
+
+	[[nodiscard]] history::Record record_of(const dataplane::TrafficEvent &event,
+						bool is_inbound = false);
+	[[nodiscard]] history::Record denial_of(const dataplane::TrafficEvent &event);
+	[[nodiscard]] dataplane::TrafficEvent named(dataplane::TrafficEvent event,
+						    std::int64_t time_ms) const;
+	void on_batch(const v1::EventBatch &batch);
+	void on_denial_round(std::uint64_t overflow_packets);
+	void on_query(const telemetry::AnsweredQuery &query);
+	void on_request(const telemetry::ProxiedRequest &ended);
+
+	Context &context_;
+	PolicyComponent &policy_;
+	Dns &dns_;
+	Status &status_;
+	history::Aggregator &aggregator_;
+	const std::int64_t since_ns_;
+	ConnectionHistory connections_;
+	logs::DenialMerger denials_;
+	Instant scan_due_;
+	std::mutex answers_mutex_;
+	// Many names share an address, so a connection gets the one that its own client asked for.
+	RecentMap<std::pair<Address, Address>, std::string> answers_{answer_limit_count};
+	telemetry::Subscriptions subscriptions_;
+};
+
+} // namespace neuwerk::daemon

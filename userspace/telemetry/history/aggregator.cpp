@@ -1,0 +1,118 @@
+// Finds the record of an event by a hash of all its fields.
+#include "telemetry/history/aggregator.h"
+
+#include "base/printable.h"
+
+#include <bit>
+#include <utility>
+
+namespace neuwerk::history {
+
+std::int64_t Aggregator::id_of(const Record &record) const
+{
+	constexpr std::uint64_t multiplier = 0x9e3779b97f4a7c15;
+	const auto bytes_of = [](const auto &array) {
+		return std::string_view(reinterpret_cast<const char *>(array.data()), sizeof array);
+	};
+	const std::array<std::int64_t, 7> numbers{record.position.time_ms / minute_ms,
+						  static_cast<int>(record.kind),
+						  static_cast<int>(record.verdict),
+						  record.is_inbound,
+						  record.is_aggregate,
+						  record.protocol,
+						  record.port};
+	std::uint64_t hash = seed_;
+	for (const std::string_view part : std::initializer_list<std::string_view>{
+		     bytes_of(numbers), bytes_of(record.client.bytes()), bytes_of(record.address.bytes()),
+		     record.hostname, record.group, record.rule, record.detail})
+		hash = (std::rotl(hash, 32) ^ std::hash<std::string_view>()(part)) * multiplier;
+	return static_cast<std::int64_t>(hash >> 12);
+}
+
+void Aggregator::apply_limits(Record &record)
+{
+	const bool is_full = entries_.size() >= record_limit_count;
+	const bool has_share = !is_full || known_.contains(record.client);
+	if (has_share && shares_[{record.client, record.kind, record.verdict, record.is_inbound}]++ <
+				 (is_full ? reserve_count : client_limit_count_))
+		return;
+	record = {record.position,   has_share ? record.client : Address(),
+		  record.kind,       record.verdict,
+		  record.is_inbound, true};
+	record.position.id = id_of(record);
+}
+
+Aggregator::Handle Aggregator::add(Record record)
+{
+	const Amounts amounts = record.amounts;
+	record.position.id = id_of(record);
+	const std::scoped_lock lock(mutex_);
+	if (!entries_.contains(record.position.id))
+		apply_limits(record);
+	if (entries_.size() >= pending_limit_count && !entries_.contains(record.position.id)) {
+		lost_count_++;
+		return nullptr;
+	}
+	Handle &entry = entries_[record.position.id];
+	if (!entry) {
+		for (std::string *text :
+		     {&record.hostname, &record.group, &record.rule, &record.detail, &record.workload})
+			*text = printable(printable(*text).substr(0, text_limit_bytes));
+		record.amounts = {};
+		entry = std::make_shared<Entry>(Entry{std::move(record)});
+	}
+	count(entry, amounts);
+	return entry;
+}
+
+void Aggregator::add_to(const Handle &entry, const Amounts &more)
+{
+	const std::scoped_lock lock(mutex_);
+	count(entry, more);
+}
+
+void Aggregator::count(const Handle &entry, const Amounts &more)
+{
+	if (!entry->is_pending && pending_.size() == pending_limit_count) {
+		lost_count_++;
+		return;
+	}
+	entry->record.amounts += more;
+	if (!std::exchange(entry->is_pending, true))
+		pending_.push_back(entry);
+}
+
+std::vector<Record> Aggregator::take()
+{
+	std::unique_lock lock(mutex_);
+	const std::vector<Handle> taken = std::exchange(pending_, {});
+	lock.unlock();
+	std::vector<Record> records;
+	records.reserve(taken.size());
+	for (const Handle &entry : taken) {
+		const std::scoped_lock briefly(mutex_); // The DNS proxy must not wait for the whole copy.
+		records.push_back(entry->record);
+		entry->record.amounts = {};
+		entry->is_pending = false;
+	}
+	return records;
+}
+
+void Aggregator::start_minute(const std::vector<Address> &known)
+{
+	decltype(known_) addresses(known.begin(), known.end());
+	decltype(entries_) entries; // These are freed outside the lock.
+	decltype(shares_) shares;
+	const std::scoped_lock lock(mutex_);
+	known_.swap(addresses);
+	entries_.swap(entries);
+	shares_.swap(shares);
+}
+
+std::uint64_t Aggregator::lost_count() const
+{
+	const std::scoped_lock lock(mutex_);
+	return lost_count_;
+}
+
+} // namespace neuwerk::history

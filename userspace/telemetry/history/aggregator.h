@@ -1,0 +1,58 @@
+// Merges equal events in memory, and limits the records that one minute adds.
+#pragma once
+
+#include "telemetry/history/record.h"
+
+#include <map>
+#include <memory>
+#include <mutex>
+#include <set>
+#include <unordered_map>
+#include <vector>
+
+namespace neuwerk::history {
+
+// Safe from every thread. No call waits for I/O.
+class Aggregator {
+public:
+	static constexpr std::size_t record_limit_count = 32'768; // in a minute, for all clients
+	// Beyond that limit, only known clients get records. A flood from forged addresses does not hide
+	// them.
+	static constexpr std::size_t known_limit_count = 4096, reserve_count = 16;
+	static constexpr std::size_t pending_limit_count = 131'072;
+
+	struct Entry {
+		Record record; // The amounts are those since the last take().
+		bool is_pending = false;
+	};
+	using Handle = std::shared_ptr<Entry>;
+
+	// The limit applies to each kind, verdict and direction of a client. The seed makes the ids of nodes
+	// differ.
+	Aggregator(std::size_t client_limit_count, std::uint64_t seed)
+	    : client_limit_count_(client_limit_count), seed_(seed)
+	{
+	}
+
+	Handle add(Record record);
+	void add_to(const Handle &entry, const Amounts &more);
+	[[nodiscard]] std::vector<Record> take();
+	void start_minute(const std::vector<Address> &known);
+	[[nodiscard]] std::uint64_t lost_count() const;
+
+private:
+	[[nodiscard]] std::int64_t id_of(const Record &record) const;
+	void apply_limits(Record &record);
+	void count(const Handle &entry, const Amounts &more);
+
+	const std::size_t client_limit_count_;
+	const std::uint64_t seed_;
+	mutable std::mutex mutex_;
+	std::unordered_map<std::int64_t, Handle> entries_;
+	std::map<std::tuple<Address, Kind, Verdict, bool>, std::size_t> shares_;
+	std::set<Address> known_;
+	std::vector<Handle> pending_;
+	std::uint64_t lost_count_ = 0;
+};
+
+} // namespace neuwerk::history

@@ -1,0 +1,191 @@
+// Keeps the records of each client together, so that a search for one client reads few pages.
+#include "telemetry/history/database.h"
+
+#include "base/text.h"
+#include "telemetry/history/eviction.h"
+#include "telemetry/history/rows.h"
+
+#include <algorithm>
+#include <cstring>
+
+namespace neuwerk::history {
+
+namespace {
+
+constexpr std::int64_t page_bytes = 4096, vacuumed_page_count = 256;
+constexpr int shrink_limit_count = 8; // before one transaction
+
+constexpr std::string_view schema = R"(
+CREATE TABLE records (client BLOB, time_ms INTEGER, id INTEGER, kind INTEGER, verdict INTEGER, inbound INTEGER,
+	aggregate INTEGER, protocol INTEGER, port INTEGER, count INTEGER, bytes_out INTEGER, bytes_in INTEGER,
+	address BLOB, hostname TEXT, source_group TEXT, rule TEXT, detail TEXT, workload TEXT,
+	PRIMARY KEY (client, time_ms, id)) WITHOUT ROWID;
+CREATE INDEX records_by_time ON records (time_ms, id);
+CREATE TABLE clients (address BLOB PRIMARY KEY, first_ms INTEGER, last_ms INTEGER, records INTEGER,
+	source_group TEXT, workload TEXT) WITHOUT ROWID;
+CREATE INDEX clients_by_age ON clients (first_ms);
+CREATE TRIGGER count_added AFTER INSERT ON records BEGIN
+	INSERT INTO clients VALUES (new.client, new.time_ms, new.time_ms, 1, new.source_group, new.workload)
+	ON CONFLICT DO UPDATE SET records = records + 1, last_ms = max(last_ms, new.time_ms),
+		source_group = iif(new.source_group IN ('', 'default', 'inbound'), source_group, new.source_group),
+		workload = iif(new.aggregate, workload, new.workload);
+END;
+CREATE TRIGGER count_deleted AFTER DELETE ON records BEGIN
+	UPDATE clients SET records = records - 1 WHERE address = old.client;
+	DELETE FROM clients WHERE address = old.client AND records = 0;
+END;)";
+constexpr std::string_view upsert = R"(
+INSERT INTO records VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO UPDATE SET
+	count = count + excluded.count, bytes_out = bytes_out + excluded.bytes_out, bytes_in = bytes_in + excluded.bytes_in)";
+
+std::string_view blob_of(const Address &address)
+{
+	const auto bytes = std::span(address.bytes()).last(address.bit_count() / 8);
+	return {reinterpret_cast<const char *>(bytes.data()), bytes.size()};
+}
+
+Address address_in(std::string_view blob)
+{
+	Address::Bytes bytes = Address().bytes();
+	if (blob.size() <= bytes.size())
+		std::ranges::copy(blob, bytes.end() - blob.size());
+	return Address(bytes);
+}
+
+Result<> insert(storage::Statement &statement, const Record &record)
+{
+	int column = 1;
+	statement.bind(column++, blob_of(record.client));
+	for (const std::int64_t number : std::initializer_list<std::int64_t>{
+		     record.position.time_ms, record.position.id, static_cast<int>(record.kind),
+		     static_cast<int>(record.verdict), record.is_inbound, record.is_aggregate,
+		     record.protocol, record.port, record.amounts.count, record.amounts.bytes_out,
+		     record.amounts.bytes_in})
+		statement.bind(column++, number);
+	statement.bind(column++, blob_of(record.address));
+	for (const std::string *text :
+	     {&record.hostname, &record.group, &record.rule, &record.detail, &record.workload})
+		statement.bind_text(column++, *text);
+	return statement.run();
+}
+
+// It reuses the strings of `record`.
+void read_record(const storage::Statement &row, Record &record)
+{
+	int column = 0;
+	const auto number = [&] { return row.integer(column++); };
+	record.client = address_in(row.bytes(column++));
+	record.position = {number(), number()};
+	record.kind = std::min(static_cast<Kind>(number()), Kind::request);
+	record.verdict = std::min(static_cast<Verdict>(number()), Verdict::denied);
+	record.is_inbound = number() != 0;
+	record.is_aggregate = number() != 0;
+	record.protocol = static_cast<std::uint8_t>(number());
+	record.port = static_cast<std::uint16_t>(number());
+	record.amounts = {number(), number(), number()};
+	record.address = address_in(row.bytes(column++));
+	for (std::string *text :
+	     {&record.hostname, &record.group, &record.rule, &record.detail, &record.workload})
+		*text = row.bytes(column++);
+}
+
+} // namespace
+
+Result<Database> Database::open(const std::string &path, std::int64_t limit_bytes)
+{
+	Database opened;
+	opened.limit_pages_ = (limit_bytes - wal_room_bytes) / page_bytes;
+	storage::Database &database = opened.database_;
+	return storage::Database::open({.path = path,
+					.durability = storage::Durability::checkpoints,
+					.auto_checkpoint_pages = 500})
+		.and_then([&](storage::Database &&file) {
+			database = std::move(file);
+			return database.format("history", history_format, history_format);
+		})
+		.and_then([&](std::int64_t format) {
+			return format > 0
+				       ? Result<>()
+				       : database.execute(text(
+						 "PRAGMA auto_vacuum = INCREMENTAL; VACUUM; BEGIN;", schema,
+						 "PRAGMA user_version = ", history_format, "; COMMIT"));
+		})
+		.map([&] { return std::move(opened); });
+}
+
+Result<> Database::write(std::span<const Record> records, std::int64_t now_ms)
+{
+	auto statement = database_.prepare(upsert);
+	Result<> done = statement.map([](const auto &) {});
+	const auto insert_some = [&] {
+		for (int count = 0; done && count < transaction_row_count && !records.empty();
+		     count++, records = records.subspan(1))
+			done = insert(*statement, records.front());
+		return done;
+	};
+	while (done && !records.empty()) {
+		Result<bool> is_full = true;
+		for (int count = 0; is_full.value_or(false) && count < shrink_limit_count; count++)
+			is_full = shrink(now_ms);
+		done = is_full.and_then([&](bool) { return in_transaction(database_, insert_some); });
+	}
+	return done;
+}
+
+Result<bool> Database::expire(std::int64_t now_ms, std::int64_t age_limit_ms)
+{
+	std::int64_t count = 0;
+	return for_each_row(
+		       database_.prepare(text("DELETE FROM records WHERE (client, time_ms, id) IN (SELECT "
+					      "client, time_ms, id FROM records WHERE time_ms < ",
+					      now_ms - age_limit_ms, " LIMIT ", transaction_row_count,
+					      ") RETURNING 1")),
+		       [&](const auto &) { return ++count > 0; })
+		.map([&] { return count == transaction_row_count; });
+}
+
+Result<bool> Database::shrink(std::int64_t now_ms)
+{
+	const auto pages = database_.pragma("page_count"), free_pages = database_.pragma("freelist_count");
+	if (!pages || !free_pages)
+		return tl::unexpected((pages ? free_pages : pages).error());
+	if (*pages <= limit_pages_)
+		return false;
+	return (*free_pages > 0
+			? database_.execute(text("PRAGMA incremental_vacuum(",
+						 std::min(*pages - limit_pages_, vacuumed_page_count), ')'))
+			: evict(database_, now_ms))
+		.map([] { return true; });
+}
+
+Result<> Database::scan(const Scan &range, const std::function<bool(const Record &)> &visit)
+{
+	auto statement = database_.prepare(
+		text("SELECT * FROM records WHERE ", range.client ? "client = ?4 AND " : "",
+		     "time_ms >= ?1 AND (time_ms, id) < (?2, ?3) ORDER BY time_ms DESC, id DESC"));
+	if (statement)
+		statement->bind(1, range.since_ms).bind(2, range.before.time_ms).bind(3, range.before.id);
+	if (statement && range.client)
+		statement->bind(4, blob_of(*range.client));
+	Record record;
+	return for_each_row(std::move(statement), [&](const storage::Statement &row) {
+		read_record(row, record);
+		return visit(record);
+	});
+}
+
+Result<std::vector<Client>> Database::clients(Order order, std::size_t limit)
+{
+	auto statement = database_.prepare(
+		text("SELECT * FROM clients WHERE address != x'00000000' ORDER BY ",
+		     order == Order::first_seen ? "first_ms" : "last_ms DESC", " LIMIT ", limit));
+	std::vector<Client> found;
+	const auto add = [&](const storage::Statement &row) {
+		found.push_back({address_in(row.bytes(0)), row.integer(1), row.integer(2), row.integer(3),
+				 std::string(row.bytes(4)), std::string(row.bytes(5))});
+		return true;
+	};
+	return for_each_row(std::move(statement), add).map([&] { return std::move(found); });
+}
+
+} // namespace neuwerk::history

@@ -1,0 +1,39 @@
+// Sums the records of a client into a timeline and rankings of destinations.
+#pragma once
+
+#include "telemetry/history/search.h"
+
+namespace neuwerk::history {
+
+class Summary {
+public:
+	static constexpr std::int64_t step_limit_count = 96;
+	static constexpr std::size_t counted_limit_count = 20'000, listed_limit_count = 100; // destinations
+
+	Summary(std::int64_t since_ms, std::int64_t until_ms);
+	[[nodiscard]] Result<> add(Database &database, const Filter &filter, const Clock &clock);
+	void add(const boost::json::value &other); // a result of finish(); throws if it is malformed
+	[[nodiscard]] boost::json::object finish() const;
+
+private:
+	using Destination =
+		std::tuple<std::string, std::string, bool, Verdict>; // name, service and is_inbound
+	struct Use {
+		Amounts amounts;
+		std::int64_t last_ms = 0;
+	};
+	struct Step {
+		std::array<std::int64_t, verdict_names.size()> counts{};
+		std::int64_t bytes = 0;
+	};
+	void count(const Record &record);
+	void count(const Destination &destination, const Use &use);
+	[[nodiscard]] boost::json::array ranking(bool is_allowed) const;
+
+	std::int64_t step_s_;
+	std::map<std::int64_t, Step> steps_;
+	std::map<Destination, Use> destinations_;
+	bool is_truncated_ = false;
+};
+
+} // namespace neuwerk::history
