@@ -113,9 +113,20 @@ class Browser(contextlib.ExitStack):
 
     def fill(self, **values):
         for name, value in values.items():
-            field = self.wait(lambda name=name: self.find(f"[name={name}]"), f"the field {name}")
+            field = self.wait(lambda name=name: self.find(f"[name='{name}']"), f"the field {name}")
+            self.evaluate("arguments[0].closest('details')?.setAttribute('open', '')", field)
+            if field.tag_name == "select":
+                self.evaluate("arguments[0].value = arguments[1], arguments[0].dispatchEvent(new Event('change'))", field, value)
+                continue
             self.evaluate("arguments[0].focus(), arguments[0].select()", field)
             self.paste(value)
+
+    def download(self, button, pattern):
+        """Returns the content of the file that the button saves."""
+        folder = self.appliance.directory
+        self.driver.execute_cdp_cmd("Browser.setDownloadBehavior", {"behavior": "allow", "downloadPath": str(folder)})
+        self.click(button)
+        return self.wait(lambda: b"".join(file.read_bytes() for file in folder.glob(pattern)), f"the file {pattern}")
 
     def paste(self, text):
         self.driver.execute_cdp_cmd("Input.insertText", {"text": text})

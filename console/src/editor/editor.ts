@@ -10,7 +10,7 @@ import { EditorView, highlightActiveLine, highlightSpecialChars, keymap, lineNum
 import { completePolicy } from "./completion";
 import { theme } from "./theme";
 
-export { diffLines } from "./line_diff";
+export { diffLines, mergeLines } from "./line_diff";
 
 const LINT_DELAY_MS = 400;
 /** A longer document is validated only by the review, because each validation compiles all of it. */

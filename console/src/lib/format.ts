@@ -1,6 +1,13 @@
 // Formats numbers, times and protocol values for display.
 const compactFormat = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
 const exactFormat = new Intl.NumberFormat("en");
+const timeFormat = new Intl.DateTimeFormat("en-GB", {
+	day: "numeric",
+	month: "short",
+	hour: "2-digit",
+	minute: "2-digit",
+	second: "2-digit",
+});
 const PROTOCOLS: Record<number, string> = { 1: "icmp", 6: "tcp", 17: "udp", 58: "icmpv6" };
 const TIME_UNITS_S = [
 	["d", 86400],
@@ -9,6 +16,7 @@ const TIME_UNITS_S = [
 ] as const;
 
 export const exact = (value: number) => exactFormat.format(value);
+export const dateAndTime = (timeMs: number) => timeFormat.format(timeMs);
 export const compact = (value: number) => compactFormat.format(value);
 export const plural = (count: number, noun: string) => `${exact(count)} ${noun}${count === 1 ? "" : "s"}`;
 export const capitalised = (text: string) => text.charAt(0).toUpperCase() + text.slice(1);

@@ -4,15 +4,18 @@ import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
 import { type ApiError, get } from "../lib/api";
 import { useLoad } from "../lib/resource";
 import { navigate, useUrl } from "../lib/router";
-import { mayViewCluster, nodeRole } from "../lib/session";
+import { isAdmin, mayViewCluster, nodeRole } from "../lib/session";
 import { useStore } from "../lib/store";
 import { Accounts } from "../pages/accounts/accounts";
 import { Activity } from "../pages/activity/activity";
 import { Blocks } from "../pages/blocks";
+import { Changes } from "../pages/changes";
+import { Clients } from "../pages/clients/clients";
 import { ClusterInfo } from "../pages/cluster/cluster_info";
 import { Explain } from "../pages/explain/explain";
 import { Feeds } from "../pages/feeds/feeds";
 import { Interception } from "../pages/interception/interception";
+import { Operations } from "../pages/operations/operations";
 import { Overview } from "../pages/overview/overview";
 import { Policy } from "../pages/policy/policy";
 import { PolicyBanner } from "../pages/policy/status";
@@ -25,6 +28,7 @@ import { type MenuItem, Sidebar } from "./sidebar";
 const PAGES: (MenuItem & { View: FunctionComponent })[] = [
 	{ path: "/", title: "Overview", icon: "overview", View: Overview },
 	{ path: "/activity", title: "Activity", icon: "activity", View: Activity },
+	{ path: "/clients", title: "Clients", icon: "client", View: Clients },
 	{ path: "/policy", title: "Policy", icon: "policy", View: Policy },
 	{ path: "/explain", title: "Explain", icon: "search", View: Explain },
 	{ path: "/feeds", title: "Feeds", icon: "feed", View: Feeds },
@@ -33,6 +37,8 @@ const PAGES: (MenuItem & { View: FunctionComponent })[] = [
 	{ path: "/interception", title: "TLS interception", icon: "lock", View: Interception },
 	{ path: "/cluster-info", title: "Cluster Info", icon: "cluster", View: ClusterInfo },
 	{ path: "/accounts", title: "Accounts and tokens", icon: "key", View: Accounts },
+	{ path: "/changes", title: "Changes", icon: "clock", View: Changes },
+	{ path: "/operations", title: "Operations", icon: "terminal", View: Operations },
 	{ path: "/settings", title: "Settings", icon: "settings", View: Settings },
 ];
 
@@ -106,7 +112,10 @@ export function Shell() {
 	const showsCluster = mayViewCluster() && role && role !== "standalone";
 	return (
 		<div class="shell">
-			<Sidebar items={PAGES.filter(({ View }) => View !== ClusterInfo || showsCluster)} current={page} />
+			<Sidebar
+				items={PAGES.filter(({ View }) => (View !== ClusterInfo || showsCluster) && (View !== Changes || isAdmin()))}
+				current={page}
+			/>
 			<main ref={main} id="content" class="stack" tabIndex={-1}>
 				<PolicyBanner />
 				<ErrorBoundary key={page?.path} View={page?.View ?? NotFound} />

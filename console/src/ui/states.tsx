@@ -77,6 +77,12 @@ export function toast(text: string, tone: Tone = "good") {
 	if (tone === "good") setTimeout(() => message.value === shown && message.set(null), TOAST_MS);
 }
 
+/** Shows the warnings in the response to a write. */
+export function toastWarnings({ headers }: Response) {
+	const warnings = headers.get("x-neuwerk-warning");
+	if (warnings) toast(warnings.replaceAll("`, ", "`\n"), "warn");
+}
+
 export function Toast() {
 	const shown = useStore(message);
 	const dismiss = (

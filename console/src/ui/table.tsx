@@ -12,11 +12,12 @@ interface Props<T> {
 	/** Maps the title of each column to its cell. */
 	columns: Record<string, (row: T) => ComponentChildren>;
 	actions?: false | ((row: T) => ComponentChildren);
+	pageRows?: number;
 	empty?: ComponentChildren;
 }
 
-export function Table<T>({ label, rows, rowKey, columns, actions, empty }: Props<T>) {
-	const [limit, setLimit] = useState(PAGE_ROWS);
+export function Table<T>({ label, rows, rowKey, columns, actions, empty, pageRows = PAGE_ROWS }: Props<T>) {
+	const [limit, setLimit] = useState(pageRows);
 	if (!rows.length) return <>{empty}</>;
 	return (
 		<div class="table">

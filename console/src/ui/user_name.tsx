@@ -2,23 +2,27 @@
 import { get } from "../lib/api";
 import { useLoad } from "../lib/resource";
 
-const ACCOUNT_ID = /^[\da-f]{8}-[\da-f-]{27}$/;
+const HAS_NAME = /^(sso:|[\da-f]{8}-[\da-f-]{27}$)/;
+
+async function loadNames() {
+	const [accounts, users] = await Promise.all([
+		get<{ id: string; name: string }[]>("service-accounts"),
+		get<Record<string, string>>("auth/user-names"),
+	]);
+	return new Map([...accounts.map(({ id, name }) => [id, name] as const), ...Object.entries(users)]);
+}
 
 /** The rows of a table share one request. */
-let pending: Promise<{ id: string; name: string }[]> | undefined;
+let pending: Promise<Map<string, string>> | undefined;
 
-function loadAccounts() {
-	pending ??= get<{ id: string; name: string }[]>("service-accounts").finally(() => {
+function sharedNames() {
+	pending ??= loadNames().finally(() => {
 		pending = undefined;
 	});
 	return pending;
 }
 
 export function UserName({ subject }: { subject: string }) {
-	const accounts = useLoad(ACCOUNT_ID.test(subject) ? subject : null, loadAccounts).data;
-	return (
-		<span title={subject}>
-			{accounts?.find(({ id }) => id === subject)?.name ?? subject.replace(/^sso:[\w-]+:/, "sso:")}
-		</span>
-	);
+	const names = useLoad(HAS_NAME.test(subject) ? subject : null, sharedNames).data;
+	return <span title={subject}>{names?.get(subject) ?? subject.replace(/^sso:[\w-]+:/, "sso:")}</span>;
 }

@@ -74,6 +74,7 @@ SHARDS = [
           ("userspace/proxy/", "userspace/features/service_plane/", "tests/service/", "tests/lab/service")),
     Stage("soak-console", Soak(["console_pages", "console_cluster", "console_feeds", "console_scale"], "release", "product"), 9,
           ("console/", "tests/console/")),
+    Stage("soak-console-forms", Soak(["console_forms", "console_form_edits", "console_clients"]), 6, ("console/", "tests/console/")),
     Stage("soak-clients", Soak(["names_real_clients", "service_data_plane"], packages="clients"), 5,
           ("userspace/features/dns/", "tests/names/", "userspace/features/interception_ca/")),
     Stage("soak-distribution", Soak(["fleet_simulator_test", "e2e_distribution_outage", "e2e_distribution_scale"]), 5,

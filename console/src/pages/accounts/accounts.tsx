@@ -9,6 +9,7 @@ import { Badge, Page, Time } from "../../ui/layout";
 import { Empty, Loaded } from "../../ui/states";
 import { Table } from "../../ui/table";
 import { UserName } from "../../ui/user_name";
+import { Sessions } from "./sessions";
 import { type Account, TokenPanel } from "./tokens";
 
 const AccountFields = ({ account }: { account?: Account }) => (
@@ -102,6 +103,7 @@ export function Accounts() {
 					)}
 				</Loaded>
 			</div>
+			{isAdmin() && <Sessions />}
 			{opened && <TokenPanel account={opened} onClose={() => setOpened(undefined)} />}
 		</Page>
 	);

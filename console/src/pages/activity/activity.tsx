@@ -15,10 +15,12 @@ import { DENIALS } from "./denials";
 import { DNS_QUERIES } from "./dns_queries";
 import { filterRows, parseFilter, problemOf } from "./filter";
 import { FLOWS } from "./flows";
+import { HistoryList } from "./history";
 import type { Row, View } from "./row";
 import { RowPanel } from "./row_panel";
 
 const VIEWS = [DENIALS, FLOWS, DNS_QUERIES];
+const HISTORY = { path: "/activity/history", title: "History" };
 const REFRESH_MS = 1500;
 /** A row that was silent for this long counts as new. */
 const SILENCE_S = 30;
@@ -145,8 +147,8 @@ export function Activity() {
 	const view = VIEWS.find(({ path }) => path === pathname) ?? DENIALS;
 	return (
 		<Page title="Activity">
-			<Tabs tabs={VIEWS} search={withQuery("", { q: useParameter("q") })} />
-			<List key={view.path} view={view} />
+			<Tabs tabs={[...VIEWS, HISTORY]} search={withQuery("", { q: useParameter("q") })} />
+			{pathname === HISTORY.path ? <HistoryList /> : <List key={view.path} view={view} />}
 		</Page>
 	);
 }

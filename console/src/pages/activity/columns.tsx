@@ -51,12 +51,19 @@ function Verdict({ row }: { row: Row }) {
 }
 
 export const serviceOf = (row: Row) => service(row.protocol, row.port);
+export const destinationOf = (row: Row) => (row.isInbound ? row.clients[0] : row.hostname || row.address) || "unknown";
 const firstOf = (texts: string[]) => (texts.length > 1 ? `${texts[0]} +${texts.length - 1}` : (texts[0] ?? "–"));
-const clientsOf = ({ clients }: Row) => firstOf(clients);
+const clientsOf = ({ clients, isInbound, address }: Row) => (isInbound ? address : firstOf(clients));
 
-const clientCell = ({ clients, workloads = [] }: Row) => (
+const clientCell = ({ clients, isInbound, address, workloads = [] }: Row) => (
 	<>
-		{firstOf(clients)}
+		{isInbound ? (
+			address
+		) : clients.length === 1 ? (
+			<a href={`/clients/${clients[0]}`}>{clients[0]}</a>
+		) : (
+			firstOf(clients)
+		)}
 		{workloads.length > 0 && (
 			<p class="muted truncate" title={workloads.join(", ")}>
 				{firstOf(workloads)}
@@ -65,7 +72,8 @@ const clientCell = ({ clients, workloads = [] }: Row) => (
 	</>
 );
 
-function remarkOf({ request, reason, hostname, address }: Row) {
+function remarkOf({ request, reason, hostname, address, isInbound }: Row) {
+	if (isInbound) return "inbound";
 	if (reason && reason !== "policy") return reason;
 	return request ? `${request.method} ${request.path}` : hostname && address;
 }
@@ -73,10 +81,10 @@ function remarkOf({ request, reason, hostname, address }: Row) {
 export const COLUMNS = {
 	destination: {
 		title: "Destination",
-		sortBy: (row) => row.hostname || row.address,
+		sortBy: destinationOf,
 		cell: (row) => (
 			<>
-				{row.hostname || row.address || "unknown"} <span class="muted small wide-only">{remarkOf(row)}</span>
+				{destinationOf(row)} <span class="muted small wide-only">{remarkOf(row)}</span>
 				<span class="muted narrow-only">
 					{serviceOf(row)} from {clientsOf(row)}
 				</span>

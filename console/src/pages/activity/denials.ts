@@ -1,9 +1,10 @@
 // Lists denied and audited traffic from the findings, which have one entry for each group and destination.
-import { withQuery } from "../../lib/api";
+import { get, withQuery } from "../../lib/api";
 import { compact, protocolName } from "../../lib/format";
 import { type Envelope, getFindings } from "../../ui/coverage";
 import { COLUMNS } from "./columns";
 import { requiredValue } from "./filter";
+import { type HistoryRecord, historyRow } from "./history_rows";
 import type { Row, View } from "./row";
 
 interface Finding {
@@ -78,6 +79,26 @@ function rowOf(finding: Finding): Row {
 	};
 }
 
+/** A finding names only a few of its clients, so the history supplies the rows that the findings lack. */
+async function rowsFromHistory(client: string, known: Row[], signal: AbortSignal) {
+	const keyOf = (row: Row, client?: string) => [client, row.address || row.hostname, row.protocol, row.port].join(" ");
+	const listed = new Set(known.flatMap((row) => row.clients.map((each) => keyOf(row, each))));
+	const pages = await Promise.all(
+		["denied", "audited"].map((verdict) =>
+			get<Envelope<HistoryRecord>>(withQuery("history", { client, verdict, limit: 500 }), signal),
+		),
+	);
+	const rows = new Map<string, Row>();
+	for (const record of pages.flatMap((page) => page.items)) {
+		const row = historyRow(record);
+		const key = keyOf(row, record.client);
+		const newer = rows.get(key);
+		if (newer) newer.amount += row.amount;
+		else if (!listed.has(key) && !record.aggregated) rows.set(key, { ...row, key });
+	}
+	return [...rows.values()];
+}
+
 export const DENIALS: View = {
 	path: "/activity",
 	title: "Denials",
@@ -116,6 +137,9 @@ export const DENIALS: View = {
 			withQuery("", query) + types.join(""),
 			signal,
 		);
-		return { ...answer, rows: answer.items.map(rowOf) };
+		const rows = answer.items.map(rowOf);
+		// The history can be off.
+		if (query.src_cidr) rows.push(...(await rowsFromHistory(query.src_cidr, rows, signal).catch(() => [])));
+		return { ...answer, rows };
 	},
 };

@@ -74,16 +74,18 @@ export function filterRows(rows: Row[], conditions: Condition[]) {
 	for (const condition of conditions) {
 		const { key, isNegated } = condition;
 		const [textsOf, matches] = [FIELDS[key] ?? allFields, textMatcher(condition)];
-		// Excluding one client must not hide the other clients of a row.
-		const test =
-			key === "client"
-				? (row: Row) => row.clients.some((client) => matches(client) !== isNegated)
-				: (row: Row) => textsOf(row).some((text) => matches(text.toLowerCase())) !== isNegated;
+		const test = (row: Row) => textsOf(row).some((text) => matches(text.toLowerCase())) !== isNegated;
 		const id = key && !isNegated ? key : condition;
 		alternatives.set(id, [...(alternatives.get(id) ?? []), test]);
 	}
 	const required = [...alternatives.values()];
-	return rows.filter((row) => required.every((tests) => tests.some((test) => test(row))));
+	const matches = (row: Row) => required.every((tests) => tests.some((test) => test(row)));
+	// A row shows, and acts on, only the clients that the filter selects.
+	return rows.flatMap((row) => {
+		if (row.clients.length < 2) return matches(row) ? [row] : [];
+		const clients = row.clients.filter((client) => matches({ ...row, clients: [client] }));
+		return clients.length ? [{ ...row, clients }] : [];
+	});
 }
 
 /** Returns the value that every matching row has for a key. The appliance can then filter before it limits the list. */

@@ -12,6 +12,7 @@ interface Flow {
 	remote_port: number;
 	protocol: string;
 	state: string;
+	direction: string;
 	idle_seconds: number;
 	bytes_out: number;
 	bytes_in: number;
@@ -30,7 +31,10 @@ const rowOf = (flow: Flow, nowS: number): Row => ({
 	hostname: flow.server_name || flow.hostname,
 	address: flow.remote_address,
 	protocol: flow.protocol,
-	port: flow.protocol.startsWith("icmp") ? undefined : flow.remote_port,
+	port: flow.protocol.startsWith("icmp")
+		? undefined
+		: flow[flow.direction === "inbound" ? "inside_port" : "remote_port"],
+	isInbound: flow.direction === "inbound",
 	sourcePort: flow.protocol.startsWith("icmp") ? undefined : flow.inside_port,
 	group: flow.group_name,
 	rule: flow.rule_name,

@@ -10,6 +10,8 @@ export interface Row {
 	/** Kubernetes clients, as namespace/pod or node/name. The order is not that of `clients`. */
 	workloads?: string[];
 	hostname: string;
+	/** `address` connected to `port` of the client. */
+	isInbound?: boolean;
 	/** A DNS query has no address. */
 	address: string;
 	protocol: string;

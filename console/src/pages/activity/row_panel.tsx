@@ -9,10 +9,38 @@ import { Properties, Time } from "../../ui/layout";
 import { Notice } from "../../ui/states";
 import { BlockButton } from "../blocks";
 import { Explanation } from "../explain/explanation";
+import { RuleLink } from "../policy/rule_link";
 import { serviceOf } from "./columns";
 import { connectionOf, type Row } from "./row";
 
-export function RowPanel({ row, onClose }: { row: Row; onClose(): void }) {
+interface Props {
+	row: Row;
+	onClose(): void;
+}
+
+const InboundPanel = ({ row, onClose }: Props) => (
+	<Dialog title={`Inbound to ${row.clients[0]}`} isPanel onClose={onClose}>
+		<Properties
+			entries={{
+				From: row.address,
+				To: <a href={`/clients/${row.clients[0]}`}>{row.clients[0]}</a>,
+				Service: serviceOf(row),
+				Rule: <RuleLink {...row} />,
+				Seen: <Time at={row.timeS} />,
+			}}
+		/>
+		{isAdmin() && (
+			<div class="row panel-footer">
+				<BlockButton title="Block the client" address={row.address} onDone={onClose} />
+			</div>
+		)}
+	</Dialog>
+);
+
+export const RowPanel = (props: Props) =>
+	props.row.isInbound ? <InboundPanel {...props} /> : <OutboundPanel {...props} />;
+
+function OutboundPanel({ row, onClose }: Props) {
 	const [client, setClient] = useState(row.clients[0] ?? "");
 	const { hostname, address } = row;
 	const workloads = row.workloads?.join(", ");

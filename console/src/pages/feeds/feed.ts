@@ -49,6 +49,7 @@ export interface Feed {
 	next_attempt_at: string | null;
 	age_secs: number | null;
 	used_by: string[];
+	unused: boolean;
 	enforced: Version | null;
 	held: Version | null;
 }

@@ -32,7 +32,12 @@ const COLUMNS: Record<string, (feed: Feed) => ComponentChildren> = {
 	),
 	Entries: ({ enforced }) => enforced && <span class="nowrap">{exact(entryCount(enforced))}</span>,
 	Age: ({ age_secs }) => (age_secs === null ? null : <span class="nowrap">{duration(age_secs)}</span>),
-	"Used by": (feed) => feed.used_by.join(", ") || null,
+	"Used by": ({ used_by, unused, threat_severity }) => (
+		<>
+			{used_by.join(", ")}{" "}
+			{unused && <Badge tone="warn">{threat_severity === "none" ? "No rule uses it" : "Alerts only"}</Badge>}
+		</>
+	),
 	"Threat severity": ({ threat_severity }) => (threat_severity === "none" ? null : <Severity name={threat_severity} />),
 };
 

@@ -18,6 +18,7 @@ export interface Step {
 	dropped: number;
 	allowed_bytes: number;
 	new_flows: number;
+	denied_queries: number;
 	verdicts: Record<string, number>;
 }
 export interface History extends Envelope<Step> {

@@ -10,6 +10,7 @@ import { Card, Page, Stat, Time } from "../../ui/layout";
 import { Empty, Headline, Loaded } from "../../ui/states";
 import { UserName } from "../../ui/user_name";
 import { ClusterSummary } from "../cluster/cluster_info";
+import type { OwnNode } from "../operations/operations";
 import { useRevisions } from "../policy/status";
 import { TrafficChart } from "./chart";
 import { type History, RANGES_S, type Range, REFRESH_MS, useHistory } from "./history";
@@ -21,26 +22,54 @@ const RANGE_NAMES: Record<Range, string> = { "15m": "15 min", "1h": "1 hour", "2
 interface Ranked {
 	name: string;
 	count: number;
+	href?: string;
 }
 
-function Ranking({ rows, filterKey }: { rows: Ranked[]; filterKey?: string }) {
+function Ranking({ rows, isTraffic }: { rows: Ranked[]; isTraffic?: boolean }) {
 	const [largest] = rows;
 	if (!largest) return <Empty icon="good" title="None in this period" />;
 	return (
-		<ol class="ranking">
-			{rows.slice(0, RANKING_ROWS).map(({ name, count }) => (
-				<li key={name} style={{ "--share": `${(100 * count) / largest.count}%` }} title={name}>
-					{filterKey ? (
-						<a class="truncate" href={withQuery("/activity", { q: `${filterKey}=${name}` })}>
+		<ol class={`ranking ${isTraffic ? "info" : "bad"}`}>
+			{rows.slice(0, RANKING_ROWS).map(({ name, count, href }) => (
+				<li key={href ?? name} style={{ "--share": `${(100 * count) / largest.count}%` }} title={name}>
+					{href ? (
+						<a class="truncate" href={href}>
 							{name}
 						</a>
 					) : (
 						<span class="truncate">{name}</span>
 					)}
-					<strong class="number">{compact(count)}</strong>
+					<strong class="number">{isTraffic ? withUnit(count, "B") : compact(count)}</strong>
 				</li>
 			))}
 		</ol>
+	);
+}
+
+function TopTalkers({ range }: { range: Range }) {
+	const talkers = useGet<Envelope<{ address: string; label: string; bytes: number }>>(
+		withQuery("traffic/talkers", { range }),
+		3 * REFRESH_MS,
+	);
+	return (
+		<Card title="Top talkers">
+			{talkers.error?.status === 409 ? (
+				<Empty icon="info" title="The history is off" />
+			) : (
+				<Loaded resource={talkers}>
+					{({ items }) => (
+						<Ranking
+							isTraffic
+							rows={items.map(({ address, label, bytes }) => ({
+								name: label || address,
+								count: bytes,
+								href: `/clients/${address}`,
+							}))}
+						/>
+					)}
+				</Loaded>
+			)}
+		</Card>
 	);
 }
 
@@ -66,7 +95,7 @@ const LastChange = () => (
 			) : (
 				<Headline tone="warn" title="No policy history">
 					<p>
-						Start in the <a href="/policy/editor">editor</a>.
+						<a href="/policy">Create the first policy</a>.
 					</p>
 				</Headline>
 			)
@@ -75,7 +104,7 @@ const LastChange = () => (
 );
 
 function Totals({ history, status, range }: { history?: History; status?: NodeStatus; range: Range }) {
-	const total = (key: "allowed" | "denied") =>
+	const total = (key: "allowed" | "denied" | "denied_queries") =>
 		history && compact(history.items.reduce((sum, step) => sum + step[key], 0));
 	const last = history?.items.at(-1);
 	return (
@@ -92,6 +121,9 @@ function Totals({ history, status, range }: { history?: History; status?: NodeSt
 			<Stat label="Denied packets" value={total("denied")}>
 				in {RANGE_NAMES[range]}
 			</Stat>
+			<Stat label="Denied DNS queries" value={total("denied_queries")}>
+				in {RANGE_NAMES[range]}
+			</Stat>
 		</div>
 	);
 }
@@ -100,6 +132,7 @@ export function Overview() {
 	const wanted = useParameter("range");
 	const range = Object.hasOwn(RANGES_S, wanted) ? (wanted as Range) : "15m";
 	const status = useGet<NodeStatus>("status", REFRESH_MS);
+	const node = useGet<OwnNode>("node").data;
 	const history = useHistory(range);
 	const denied = useGet<Envelope<Ranked & { kind: string }>>(
 		withQuery("traffic/denied", { range, limit: RANKING_ROWS }),
@@ -108,13 +141,20 @@ export function Overview() {
 	const topDenied = (kind: string, filterKey: string) => (
 		<Card title={`Top denied ${kind}s`}>
 			<Loaded resource={denied}>
-				{({ items }) => <Ranking rows={items.filter((item) => item.kind === kind)} filterKey={filterKey} />}
+				{({ items }) => (
+					<Ranking
+						rows={items
+							.filter((item) => item.kind === kind)
+							.map((item) => ({ ...item, href: withQuery("/activity", { q: `${filterKey}=${item.name}` }) }))}
+					/>
+				)}
 			</Loaded>
 		</Card>
 	);
 	return (
 		<Page
 			title="Overview"
+			note={node && `Node ${node.name}`}
 			actions={
 				<Segments label="Period" options={RANGE_NAMES} value={range} onChange={(range) => setParameters({ range })} />
 			}
@@ -143,7 +183,8 @@ export function Overview() {
 					}
 				</Loaded>
 			</Card>
-			<div class="grid">
+			<div class="grid narrow">
+				<TopTalkers range={range} />
 				{topDenied("destination", "host")}
 				{topDenied("client", "client")}
 				<Card title="Why packets were dropped">

@@ -6,7 +6,7 @@ import { useLoad } from "../../lib/resource";
 import { navigate } from "../../lib/router";
 import { Field, Form, Select, type Values } from "../../ui/form";
 import { Loaded, Notice, toast, Warnings } from "../../ui/states";
-import { draft, loadSource } from "./draft";
+import { asBase, draft, loadDocumentModule, loadEditorModule, loadSource } from "./draft";
 import { withoutUnsetKeys } from "./generated_yaml";
 import { Effect, TextDiff } from "./review";
 import { useCurrentRevision } from "./status";
@@ -29,15 +29,28 @@ export interface Proposal {
 export const lint = (text: string, signal?: AbortSignal) =>
 	post<{ valid: boolean; diagnostics: Problem[] }>("policy/lint", text, signal);
 
-async function loadReview(written: string, isProposal: boolean, signal: AbortSignal) {
-	const current = await loadSource(signal);
-	const text = isProposal && current.isGenerated ? withoutUnsetKeys(written) : written;
-	return { current, text };
+async function merged(base: string, mine: string, theirs: string) {
+	const [{ mergeTexts }, { mergeLines }] = await Promise.all([loadDocumentModule(), loadEditorModule()]);
+	return mergeTexts(base, mine, theirs, () => mergeLines(base, mine, theirs));
 }
 
-function openInEditor(text: string, revision: number) {
+/** `conflict` is set if the text would undo a later revision. */
+async function loadReview({ text: written, base, baseRevision, isProposal }: Props, signal: AbortSignal) {
+	const current = await loadSource(signal);
+	const text = isProposal && current.isGenerated ? withoutUnsetKeys(written) : written;
+	const review: { current: typeof current; text: string; isMerged?: boolean; conflict?: string } = { current, text };
+	if (base === undefined ? current.revision === baseRevision : current.text === base) return review;
+	const conflict = `This text is based on revision ${baseRevision}, so it undoes the later changes.`;
+	if (!base || !asBase(text) || !asBase(current.text)) return { ...review, conflict };
+	return merged(base, text, current.text).then(
+		(text) => ({ ...review, text, isMerged: true }),
+		(error: Error) => ({ ...review, conflict: `${error.message} ${conflict}` }),
+	);
+}
+
+function openInEditor(text: string, revision: number, base?: string) {
 	if (draft.value && !confirm("Replace your policy draft with this proposal?")) return;
-	draft.set({ text, revision });
+	draft.set({ text, revision, base });
 	navigate("/policy/editor");
 }
 
@@ -67,13 +80,15 @@ async function apply(text: string, revision: number, reviewed: Problem[], { mess
 interface Props {
 	text: string;
 	baseRevision: number;
+	base?: string;
 	message?: string;
 	isProposal?: boolean;
 	onApplied(): void;
 }
 
-export function ReviewAndApply({ text, baseRevision, message, isProposal = false, onApplied }: Props) {
-	const review = useLoad(text, (signal) => loadReview(text, isProposal, signal));
+export function ReviewAndApply(props: Props) {
+	const { text, baseRevision, message, isProposal, onApplied } = props;
+	const review = useLoad(text, (signal) => loadReview(props, signal));
 	// The diff appears first, because the validation of a large policy takes seconds.
 	const reviewed = review.data?.text;
 	const validation = useLoad(reviewed ?? null, (signal) => lint(reviewed ?? "", signal));
@@ -82,8 +97,9 @@ export function ReviewAndApply({ text, baseRevision, message, isProposal = false
 	const latest = useCurrentRevision();
 	return (
 		<Loaded resource={review}>
-			{({ current, text }) => (
+			{({ current, text, isMerged, conflict }) => (
 				<>
+					{isMerged && <Notice tone="info">Your draft is merged with revision {current.revision}.</Notice>}
 					<TextDiff from={current.text} to={text} />
 					<Loaded resource={validation}>
 						{() =>
@@ -112,18 +128,20 @@ export function ReviewAndApply({ text, baseRevision, message, isProposal = false
 							submit="Apply"
 							actions={
 								isProposal && (
-									<button type="button" onClick={() => openInEditor(text, baseRevision)}>
+									<button
+										type="button"
+										onClick={() => openInEditor(text, baseRevision, conflict ? undefined : asBase(current.text))}
+									>
 										Open in the editor
 									</button>
 								)
 							}
 							onSubmit={(values) => apply(text, current.revision, problems, values).then(onApplied)}
 						>
-							{current.revision !== baseRevision && (
+							{conflict && (
 								<label key={current.revision} class="checkbox">
 									<input type="checkbox" required />
-									Overwrite revision {current.revision}. This text is based on revision {baseRevision}, so it undoes the
-									later changes.
+									Overwrite revision {current.revision}. {conflict}
 								</label>
 							)}
 							<div class="grid pair">

@@ -7,11 +7,16 @@ const STORAGE_KEY = "neuwerk-draft";
 /** The appliance stores no longer text with a revision, and the browser has little more room for a draft. */
 export const KEPT_CHARACTERS_MAX = 4 << 20;
 
+/** The table and the merge parse the policy in the browser. */
+export const PARSED_CHARACTERS_MAX = 512 << 10;
+
 export interface Source {
 	/** The editor's document becomes a string only on demand, because it can have many megabytes. */
 	text: { length: number; toString(): string };
 	/** For a draft, this is the revision from which it started. */
 	revision: number;
+	/** The text of that revision, unless it is too large to merge. */
+	base?: string;
 }
 
 /** The YAML of an earlier revision has the policy under its last key. */
@@ -48,14 +53,12 @@ addEventListener("beforeunload", (event) => draft.value && event.preventDefault(
 addEventListener("pagehide", saveDraft);
 document.addEventListener("visibilitychange", saveDraft); // The browser can discard a hidden tab without an event.
 
-export function downloadDraft() {
-	const href = URL.createObjectURL(new Blob([String(draft.value?.text)]));
-	Object.assign(document.createElement("a"), { href, download: "policy.yaml" }).click();
-	URL.revokeObjectURL(href);
+export const asBase = (text: string) => (text.length <= PARSED_CHARACTERS_MAX ? text : undefined);
+
+function failLoading(): never {
+	throw new Error("The editor did not load. The appliance is unreachable or was upgraded. Reload the page.");
 }
 
-/** CodeMirror is larger than the rest of the console, so it loads on first use. */
-export const loadEditorModule = () =>
-	import("../../editor/editor").catch(() => {
-		throw new Error("The editor did not load. The appliance is unreachable or was upgraded. Reload the page.");
-	});
+/** CodeMirror and the YAML library are larger than the rest of the console, so they load on first use. */
+export const loadEditorModule = () => import("../../editor/editor").catch(failLoading);
+export const loadDocumentModule = () => import("../../document/document").catch(failLoading);

@@ -1,17 +1,19 @@
-// Lists the rules with their hits and last use. The appliance searches, sorts and pages them.
-import { nowMs, withQuery } from "../../lib/api";
+// Shows the policy table. The appliance searches, sorts and pages the rules of other views and of a large policy.
+import { withQuery } from "../../lib/api";
 import { exact, plural } from "../../lib/format";
 import { useGet } from "../../lib/resource";
 import { setParameters, useUrl } from "../../lib/router";
 import { type Envelope, PartialNotice } from "../../ui/coverage";
 import { Segments } from "../../ui/form";
-import { Badge, Time } from "../../ui/layout";
+import { Time } from "../../ui/layout";
 import { Search } from "../../ui/search";
 import { Empty, Loaded, Notice, Warnings } from "../../ui/states";
 import { Table } from "../../ui/table";
+import { Action, Selectors } from "./cells";
+import { useCurrentRevision } from "./status";
+import { PolicyTable } from "./table/policy_table";
 
 const PAGE_RULES = 50;
-const SHOWN_VALUES_MAX = 6;
 const VIEWS = { "": "In order", hits: "Most hits", last_used: "Last used", unused: "Unused" };
 
 export interface RuleUse {
@@ -27,26 +29,8 @@ interface Rule extends RuleUse {
 	match: Record<string, unknown>;
 	line: number | null;
 	expires?: string | null;
+	enabled: boolean;
 }
-
-/** Lists nested keys by their path, such as tls.http.request.methods, and omits those without a value. */
-function flattened(value: unknown, path: string): [string, unknown][] {
-	if (value === null || (Array.isArray(value) && !value.length)) return [];
-	if (typeof value !== "object" || Array.isArray(value)) return [[path, value]];
-	return Object.entries(value).flatMap(([key, inner]) => flattened(inner, path ? `${path}.${key}` : key));
-}
-
-function valueText(value: unknown) {
-	const values = [value].flat().map((each) => (String(each).includes("-----BEGIN") ? "(certificate)" : each));
-	const hidden = values.length - SHOWN_VALUES_MAX;
-	return values.slice(0, SHOWN_VALUES_MAX).join(", ") + (hidden > 0 ? ` and ${exact(hidden)} more` : "");
-}
-
-const Expiry = ({ at }: { at: string }) => (
-	<p class="muted small">
-		{Date.parse(at) > nowMs() ? "expires" : "expired"} <Time at={at} />
-	</p>
-);
 
 const COLUMNS: Record<string, (rule: Rule) => preact.ComponentChildren> = {
 	Rule: ({ group, rule, line }) => (
@@ -55,25 +39,8 @@ const COLUMNS: Record<string, (rule: Rule) => preact.ComponentChildren> = {
 		</a>
 	),
 	Group: (rule) => rule.group,
-	Action: ({ action, mode, expires }) => (
-		<>
-			<Badge tone={action === "allow" ? "good" : "bad"}>{action}</Badge>{" "}
-			{mode === "audit" && <Badge tone="warn">audit</Badge>}
-			{expires && <Expiry at={expires} />}
-		</>
-	),
-	Match: ({ match }) =>
-		Object.keys(match).length ? (
-			<div class="row legend">
-				{flattened(match, "").map(([key, value]) => (
-					<span key={key}>
-						<span class="muted">{key}</span> {valueText(value)}
-					</span>
-				))}
-			</div>
-		) : (
-			"everything"
-		),
+	Action: (rule) => <Action {...rule} />,
+	Match: ({ match }) => <Selectors of={match} />,
 	Hits: (rule) => exact(rule.hits),
 	"Last used": (rule) => <Time at={rule.last_used} />,
 };
@@ -100,9 +67,9 @@ function Pager({ offset, total }: { offset: number; total: number }) {
 	);
 }
 
-export function Rules() {
+function RuleList() {
 	const { search, searchParams } = useUrl();
-	const { q, group, rule, revision, offset, view = "" } = Object.fromEntries(searchParams);
+	const { q, group, rule, offset, view = "" } = Object.fromEntries(searchParams);
 	const query = {
 		search: q?.trim(),
 		group,
@@ -126,31 +93,6 @@ export function Rules() {
 	);
 	return (
 		<>
-			<div class="row">
-				<Search placeholder="Search by group, rule, hostname or address" />
-				<Segments
-					label="View"
-					options={VIEWS}
-					value={view}
-					onChange={(view) => setParameters({ view, offset: null })}
-				/>
-			</div>
-			{group && (
-				<Notice tone="info" actions={<a href="/policy">Show all rules</a>}>
-					Showing only{" "}
-					<strong>
-						{group}
-						{rule && `/${rule}`}
-					</strong>
-					.{" "}
-					{rules.data && Number(revision) < rules.data.revision && (
-						<>
-							The policy has changed since <a href={withQuery("/policy/history", { revision })}>revision {revision}</a>,
-							which made the decision.
-						</>
-					)}
-				</Notice>
-			)}
 			<PartialNotice answer={rules.data} />
 			<Warnings texts={rules.data?.notes} />
 			<div class="card">
@@ -169,6 +111,41 @@ export function Rules() {
 					)}
 				</Loaded>
 			</div>
+		</>
+	);
+}
+
+export function Rules() {
+	const { group, rule, revision, view = "" } = Object.fromEntries(useUrl().searchParams);
+	const current = useCurrentRevision();
+	return (
+		<>
+			<div class="row">
+				<Search placeholder="Search by group, rule, hostname or address" />
+				<Segments
+					label="View"
+					options={VIEWS}
+					value={view}
+					onChange={(view) => setParameters({ view, offset: null })}
+				/>
+			</div>
+			{group && (
+				<Notice tone="info" actions={<a href="/policy">Show all rules</a>}>
+					Showing only{" "}
+					<strong>
+						{group}
+						{rule && `/${rule}`}
+					</strong>
+					.{" "}
+					{Number(revision) < current && (
+						<>
+							The policy has changed since <a href={withQuery("/policy/history", { revision })}>revision {revision}</a>,
+							which made the decision.
+						</>
+					)}
+				</Notice>
+			)}
+			{view ? <RuleList /> : <PolicyTable whenTooLarge={<RuleList />} />}
 		</>
 	);
 }

@@ -2,10 +2,11 @@
 import { useEffect, useRef } from "preact/hooks";
 import { get, nowMs, write } from "../../lib/api";
 import { useGet, useLoad, useSecondTick } from "../../lib/resource";
-import { mayWritePolicy } from "../../lib/session";
+import { mayWritePolicy, user } from "../../lib/session";
 import { Store, useStore } from "../../lib/store";
 import { ActionButton } from "../../ui/form";
 import { Notice, toast } from "../../ui/states";
+import { UserName } from "../../ui/user_name";
 
 interface Unconfirmed {
 	revision: number;
@@ -45,6 +46,22 @@ export async function rollBack(revision: number, current: number) {
 	toast(`Revision ${revision} is restored.`);
 }
 
+/** Several administrators can have changes under one confirmation. */
+export function ChangesAfter({ revision, title }: { revision: number; title: string }) {
+	const later = useRevisions().data?.filter((each) => each.revision > revision) ?? [];
+	return (
+		<p class="small">
+			{title}{" "}
+			{later.toReversed().map(({ revision, author, message }, index) => (
+				<span key={revision}>
+					{index > 0 && "; "}revision {revision} by <UserName subject={author} />
+					{message && ` (${message})`}
+				</span>
+			))}
+		</p>
+	);
+}
+
 function Countdown({ revision, previous_revision, deadline }: Unconfirmed) {
 	useSecondTick();
 	const leftS = Math.max(0, Math.floor((Date.parse(deadline) - nowMs()) / 1000));
@@ -72,6 +89,7 @@ function Countdown({ revision, previous_revision, deadline }: Unconfirmed) {
 					{Math.floor(leftS / 60)}:{String(leftS % 60).padStart(2, "0")}
 				</strong>
 				.
+				<ChangesAfter revision={previous_revision} title="A rollback removes" />
 			</Notice>
 		</div>
 	);
@@ -86,11 +104,14 @@ function useRollbackReport(status?: PolicyStatus) {
 		awaited.current = status.confirm?.revision ?? 0;
 		if (!revision || status.revision === revision) return;
 		get<Revision[]>("policy/history").then((history) => {
-			if (history.findLast((each) => each.revision > revision)?.source === "confirm-timeout")
+			const next = history.findLast((each) => each.revision > revision);
+			if (next?.source === "confirm-timeout")
 				toast(
 					`Revision ${revision} was not confirmed, so it was rolled back. It remains in the policy history.`,
 					"warn",
 				);
+			else if (next?.source === "rollback" && next.author !== user.value?.sub)
+				toast(`Another administrator rolled back the unconfirmed changes up to revision ${revision}.`, "warn");
 		});
 	}, [status]);
 }

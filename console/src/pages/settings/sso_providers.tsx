@@ -5,7 +5,7 @@ import { isAdmin } from "../../lib/session";
 import { FormButton } from "../../ui/dialog";
 import { ActionButton } from "../../ui/form";
 import { Badge, Card } from "../../ui/layout";
-import { Empty, Loaded, toast } from "../../ui/states";
+import { Empty, Loaded, toast, toastWarnings } from "../../ui/states";
 import { Table } from "../../ui/table";
 import { changesOf, KINDS, type Provider, ProviderFields } from "./sso_fields";
 
@@ -24,7 +24,7 @@ function providerActions(provider: Provider) {
 				label="Edit"
 				title={`Edit ${provider.name}`}
 				submit="Save"
-				onSubmit={(values) => write("PUT", path, changesOf(values, provider))}
+				onSubmit={(values) => write("PUT", path, changesOf(values, provider)).then(toastWarnings)}
 			>
 				<ProviderFields provider={provider} />
 			</FormButton>
@@ -33,9 +33,12 @@ function providerActions(provider: Provider) {
 				title={`Remove ${provider.name}`}
 				submit="Remove"
 				isDangerous
-				onSubmit={() => write("DELETE", path)}
+				onSubmit={() => write("DELETE", path).then(toastWarnings)}
 			>
-				<p>Users can no longer log in with this provider.</p>
+				<p>
+					Users can no longer log in with this provider, and their sessions end. Tokens that they created stay valid,
+					and are listed afterwards.
+				</p>
 			</FormButton>
 		</>
 	);
@@ -49,7 +52,7 @@ export function SsoProviders() {
 			title="Add a provider"
 			isPrimary
 			submit="Add"
-			onSubmit={(values) => write("POST", PATH, changesOf(values))}
+			onSubmit={(values) => write("POST", PATH, changesOf(values)).then(toastWarnings)}
 		>
 			<ProviderFields />
 		</FormButton>

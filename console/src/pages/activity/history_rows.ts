@@ -1,0 +1,60 @@
+// Converts the records of the history to rows, and the filter line to its parameters.
+import type { Query } from "../../lib/api";
+import { type Condition, isNetwork } from "./filter";
+import type { Row } from "./row";
+
+export interface HistoryRecord {
+	time_ms: number;
+	id: number;
+	node: string;
+	client: string;
+	workload: string;
+	kind: "connection" | "dns" | "request";
+	verdict: "allowed" | "audited" | "denied";
+	direction: string;
+	hostname: string;
+	address: string;
+	protocol: string;
+	port: number;
+	group: string;
+	rule: string;
+	detail: string;
+	count: number;
+	bytes_out: number;
+	bytes_in: number;
+	aggregated: boolean;
+}
+
+export type HistoryRow = Row & { record: HistoryRecord };
+
+export function historyRow(record: HistoryRecord): HistoryRow {
+	const { client, workload, kind, detail } = record;
+	const [, method, path] = (kind === "request" && detail.match(/^(\S+) (\/\S*): /)) || [];
+	return {
+		...record,
+		record,
+		key: `${record.time_ms} ${record.id}`,
+		verdict: detail === "dropped_blocked" ? "blocked" : record.verdict,
+		clients: client ? [client] : [],
+		workloads: workload ? [workload] : [],
+		hostname: record.aggregated ? "many destinations" : record.hostname,
+		isInbound: record.direction === "inbound",
+		protocol: record.protocol || kind,
+		port: record.port || undefined,
+		timeS: record.time_ms / 1000,
+		amount: record.count,
+		detail: kind === "connection" ? detail.replaceAll("_", " ") : detail,
+		request: method && path ? { method, path } : undefined,
+	};
+}
+
+/** The appliance applies the whole filter, so that an export has the same rows. Returns null if it cannot. */
+export function historyQuery(conditions: Condition[]) {
+	const query: Query = {};
+	for (const { key, value, isNegated } of conditions) {
+		const name = { "": "search", workload: "search", host: isNetwork(value) ? "address" : "name" }[key] ?? key;
+		if (isNegated || key === "proto" || name in query) return null;
+		query[name] = value;
+	}
+	return query;
+}

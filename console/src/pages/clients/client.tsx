@@ -1,0 +1,169 @@
+// Shows what one client did in a period: its timeline, destinations and denials.
+import { nowMs, withQuery, write } from "../../lib/api";
+import { capitalised, dateAndTime, duration, exact, withUnit } from "../../lib/format";
+import { useGet } from "../../lib/resource";
+import { isAdmin, mayWritePolicy } from "../../lib/session";
+import { type Coverage, PartialNotice } from "../../ui/coverage";
+import { FormButton } from "../../ui/dialog";
+import { Field } from "../../ui/form";
+import { Badge, Card, Page, Stat } from "../../ui/layout";
+import { PeriodPicker, usePeriod } from "../../ui/period";
+import { Empty, Loaded, Notice } from "../../ui/states";
+import { Table } from "../../ui/table";
+import { BlockButton } from "../blocks";
+
+const TONES = { allowed: "good", audited: "warn", denied: "bad" } as const;
+type Verdict = keyof typeof TONES;
+const VERDICTS = Object.keys(TONES) as Verdict[];
+const REFRESH_MS = 15_000;
+
+type Step = Record<Verdict | "time" | "bytes", number>;
+
+interface Destination {
+	name: string;
+	service: string;
+	direction: string;
+	verdict: Verdict;
+	count: number;
+	bytes_out: number;
+	bytes_in: number;
+	last_ms: number;
+}
+
+interface Summary extends Coverage {
+	step_s: number;
+	truncated: boolean;
+	timeline: Step[];
+	destinations: Destination[];
+	denials: Destination[];
+}
+
+function Timeline({ address, timeline, step_s }: Summary & { address: string }) {
+	const { since, until = nowMs() / 1000 } = usePeriod();
+	const start = since - (since % step_s);
+	const count = Math.floor((until - start) / step_s) + 1;
+	const largest = Math.max(1, ...timeline.map((step) => step.allowed + step.audited + step.denied));
+	return (
+		<>
+			<div class="timeline" style={{ "--steps": count }}>
+				{timeline.map((step) => (
+					<a
+						key={step.time}
+						style={{ gridColumn: Math.max(1, 1 + (step.time - start) / step_s) }}
+						href={withQuery("/activity/history", {
+							q: `client=${address}`,
+							since: step.time,
+							until: step.time + step_s - 1,
+						})}
+						title={`${dateAndTime(step.time * 1000)}: ${VERDICTS.map((each) => `${exact(step[each])} ${each}`).join(", ")}, ${withUnit(step.bytes, "B")}`}
+					>
+						{VERDICTS.filter((each) => step[each] || (each === "allowed" && step.bytes)).map((each) => (
+							<i key={each} class={TONES[each]} style={{ height: `${(100 * step[each]) / largest}%` }} />
+						))}
+					</a>
+				))}
+			</div>
+			<div class="row spread muted small">
+				<span>{dateAndTime(start * 1000)}</span>
+				<span>{dateAndTime(until * 1000)}</span>
+			</div>
+		</>
+	);
+}
+
+function Destinations({ title, address, rows }: { title: string; address: string; rows: Destination[] }) {
+	const period = usePeriod();
+	const link = ({ name, verdict, direction }: Destination) => (
+		<a href={withQuery("/activity/history", { q: `client=${address} host=${name}`, verdict, ...period })}>
+			{direction === "inbound" && "inbound from "}
+			{name || "many destinations"}
+		</a>
+	);
+	const outcome: Record<string, (row: Destination) => preact.ComponentChildren> =
+		rows[0]?.verdict === "allowed"
+			? { Sent: (row) => withUnit(row.bytes_out, "B"), Received: (row) => withUnit(row.bytes_in, "B") }
+			: { Verdict: ({ verdict }) => <Badge tone={TONES[verdict]}>{capitalised(verdict)}</Badge> };
+	return (
+		<Card title={title}>
+			<Table
+				label={title}
+				rows={rows}
+				rowKey={(row) => rows.indexOf(row)}
+				columns={{
+					Destination: link,
+					Service: (row) => row.service,
+					Count: (row) => exact(row.count),
+					...outcome,
+					"Last seen": (row) => dateAndTime(row.last_ms),
+				}}
+				empty={<Empty icon="activity" title="None in this period" />}
+			/>
+		</Card>
+	);
+}
+
+export function ClientPage({ address }: { address: string }) {
+	const period = usePeriod();
+	const client = useGet<Record<"name" | "label" | "workload" | "reverse_dns" | "group", string>>(
+		`clients/${address}`,
+		REFRESH_MS,
+	).data;
+	const summary = useGet<Summary>(withQuery(`clients/${address}/summary`, period), REFRESH_MS);
+	const total = (key: keyof Step) => summary.data?.timeline.reduce((sum, step) => sum + step[key], 0) ?? 0;
+	const actions = (
+		<>
+			{mayWritePolicy() && client && (
+				<FormButton
+					title="Set a label"
+					submit="Save"
+					onSubmit={(values) => write("PUT", `clients/${address}/label`, values)}
+				>
+					<Field label="Label" name="label" defaultValue={client.label} hint="The label belongs to this address." />
+				</FormButton>
+			)}
+			{isAdmin() && <BlockButton title="Block the client" address={address} />}
+		</>
+	);
+	const note = client && (
+		<>
+			{[address, client.workload, client.reverse_dns].filter(Boolean).join(" · ")} ·{" "}
+			{["", "default"].includes(client.group) ? (
+				"in no group"
+			) : (
+				<a href={withQuery("/policy", { group: client.group })}>group {client.group}</a>
+			)}
+		</>
+	);
+	return (
+		<Page title={client?.name || address} note={note} actions={actions}>
+			<div class="row">
+				<PeriodPicker />
+			</div>
+			<Loaded resource={summary}>
+				{(data) => (
+					<>
+						<PartialNotice answer={data} />
+						{data.truncated && (
+							<Notice tone="warn">Only a part of the records is counted. Choose a shorter period.</Notice>
+						)}
+						<div class="grid dense">
+							{VERDICTS.map((each) => (
+								<Stat key={each} label={capitalised(each)} value={exact(total(each))} />
+							))}
+							<Stat label="Data" value={withUnit(total("bytes"), "B")} />
+						</div>
+						<Card
+							title="Timeline"
+							note={`Connections, DNS queries and requests in steps of ${duration(data.step_s)}`}
+							actions={<a href={withQuery("/activity/history", { q: `client=${address}`, ...period })}>All records</a>}
+						>
+							<Timeline {...data} address={address} />
+						</Card>
+						<Destinations title="Destinations" address={address} rows={data.destinations} />
+						<Destinations title="Denials" address={address} rows={data.denials} />
+					</>
+				)}
+			</Loaded>
+		</Page>
+	);
+}

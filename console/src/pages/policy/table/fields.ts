@@ -1,0 +1,158 @@
+// Lists the fields of each form, and converts between their texts and the values of the policy.
+import { isMapping } from "../../../document/values";
+import { type Item, valueAt, withValue } from "./edits";
+
+export interface FieldSpec {
+	/** The path in the item, which is also the name of the form control. */
+	key: string;
+	label: string;
+	/** `words` is a list that is written without brackets if it has one entry. */
+	type?: "list" | "names" | "words" | "flag";
+	options?: Record<string, string>;
+	placeholder?: string;
+	isRequired?: boolean;
+	/** The form hides it until it has a value, or the user asks for more. */
+	isRare?: boolean;
+}
+
+export interface Kind {
+	noun: string;
+	note?: string;
+	fields: FieldSpec[];
+	blank: Item;
+}
+
+const ACTIONS = { allow: "Allow", deny: "Deny", reject: "Reject" };
+const MODES = { enforce: "Enforce", audit: "Audit only" };
+const NAMING: FieldSpec[] = [
+	{ key: "id", label: "Name", isRequired: true },
+	{ key: "description", label: "Description" },
+];
+const EXPIRY: FieldSpec = { key: "expires", label: "Expires", placeholder: "2030-01-31", isRare: true };
+
+export const DEFAULTS: Kind = {
+	noun: "default",
+	blank: {},
+	fields: [{ key: "default_policy", label: "Traffic that no group decides", options: ACTIONS }],
+};
+
+export const GROUP: Kind = {
+	noun: "group",
+	blank: { id: "", mode: "enforce", sources: {}, default_action: "deny" },
+	fields: [
+		...NAMING,
+		{ key: "sources.cidrs", label: "Clients", type: "list", placeholder: "10.0.0.0/24, 10.1.0.7" },
+		{ key: "mode", label: "Mode", options: MODES },
+		{ key: "default_action", label: "If no rule matches", options: { ...ACTIONS, "": "Ask the next group" } },
+		{ key: "threat_action", label: "Threat feeds", options: { "": "Alert", deny: "Deny" } },
+		{ key: "sources.ips", label: "Single addresses", type: "list", isRare: true },
+		{ key: "sources.sets", label: "Sets of clients", type: "names", isRare: true },
+		{ key: "any_resolver", label: "Clients may use another resolver", type: "flag", isRare: true },
+	],
+};
+
+export const RULE: Kind = {
+	noun: "rule",
+	note: "An empty field matches everything. Networks, sets and addresses are alternatives. Separate several values by commas.",
+	blank: { id: "", action: "allow", match: {} },
+	fields: [
+		...NAMING,
+		{ key: "action", label: "Action", options: ACTIONS },
+		{ key: "match.hosts", label: "Hostnames", type: "names", placeholder: "*.example.com" },
+		{ key: "match.dst_cidrs", label: "Networks", type: "list", placeholder: "192.0.2.0/24" },
+		{ key: "match.dst_sets", label: "Sets of destinations", type: "names" },
+		{ key: "match.proto", label: "Protocols", type: "words", placeholder: "tcp, udp" },
+		{ key: "match.dst_ports", label: "Ports", type: "list", placeholder: "443, 8000-8099" },
+		{ key: "match.dst_ips", label: "Single addresses", type: "list", isRare: true },
+		{ key: "match.dst_port_sets", label: "Sets of ports", type: "names", isRare: true },
+		{ key: "match.src_ports", label: "Source ports", type: "list", isRare: true },
+		{ key: "match.icmp_types", label: "ICMP types", type: "list", placeholder: "8 is ping", isRare: true },
+		{ key: "mode", label: "Mode", options: { "": "As the group", ...MODES }, isRare: true },
+		EXPIRY,
+		{ key: "match.internal", label: "Traffic between inside networks", type: "flag", isRare: true },
+	],
+};
+
+export const HTTP_FIELDS: FieldSpec[] = [
+	{ key: "match.tls.http.request.methods", label: "HTTP methods", type: "names", placeholder: "GET, HEAD" },
+	{ key: "match.tls.http.request.path.prefix", label: "Path prefixes", type: "names", placeholder: "/docs/" },
+];
+
+export const SET: Kind = {
+	noun: "set",
+	blank: { id: "" },
+	fields: [
+		...NAMING,
+		{ key: "entries", label: "Addresses and hostnames, or ports", type: "names" },
+		{ key: "feeds", label: "Feeds", type: "names" },
+	],
+};
+
+export const FORWARD: Kind = {
+	noun: "port forward",
+	blank: { id: "", from: ["any"], proto: "tcp" },
+	fields: [
+		...NAMING,
+		{ key: "proto", label: "Protocols", type: "words" },
+		{ key: "ports", label: "Public ports", type: "list", placeholder: "443" },
+		{ key: "forward_to", label: "Inside host", placeholder: "10.0.0.5:8443" },
+		{ key: "from", label: "Sources", type: "list" },
+		{ key: "from_sets", label: "Sets of sources", type: "names", isRare: true },
+		{ key: "to", label: "Public addresses", type: "list", isRare: true },
+		{ key: "action", label: "Action", options: { "": "Allow", deny: "Deny" }, isRare: true },
+		EXPIRY,
+	],
+};
+
+export const TEST: Kind = {
+	noun: "test",
+	blank: { name: "", from: "", to: "", proto: "tcp", dport: 443, expect: "allow" },
+	fields: [
+		{ key: "name", label: "Name", isRequired: true },
+		{ key: "from", label: "Client", isRequired: true },
+		{ key: "to", label: "Address, hostname or URL", isRequired: true },
+		{ key: "proto", label: "Protocol" },
+		{ key: "dport", label: "Port", type: "words" },
+		{ key: "expect", label: "Expected result", options: ACTIONS },
+		{ key: "rule", label: "Rule that must decide" },
+	],
+};
+
+export const wordsOf = (text = "") => text.split(/[\s,;]+/).filter(Boolean);
+/** An entry of a set can be an object, with an expiry time. */
+const wordOf = (entry: unknown) => String(isMapping(entry) ? entry.value : entry);
+
+export function textOf(item: Item, { key, type }: FieldSpec) {
+	const value = valueAt(item, key.split("."));
+	if (type === "flag") return value ? "on" : "";
+	return [value ?? []]
+		.flat()
+		.map(wordOf)
+		.join(", ")
+		.replace(/[\r\n]+/g, " ")
+		.trim();
+}
+
+function typedValue(text: string, { type }: FieldSpec, old: unknown) {
+	if (!text || !type) return text || undefined;
+	if (type === "flag") return true;
+	const known = new Map([old ?? []].flat().map((entry) => [wordOf(entry), entry]));
+	const entries = wordsOf(text).map(
+		(word) => known.get(word) ?? (type !== "names" && /^\d+$/.test(word) ? Number(word) : word),
+	);
+	return type === "words" && entries.length === 1 ? entries[0] : entries;
+}
+
+/** Only changed fields are written, and keys without a field stay. */
+export function withForm(item: Item, fields: FieldSpec[], values: Record<string, string>) {
+	let changed = item;
+	for (const field of fields) {
+		const [path, text] = [field.key.split("."), values[field.key] ?? ""];
+		if (text === textOf(item, field)) continue;
+		changed = withValue(changed, path, typedValue(text, field, valueAt(item, path)));
+		// The appliance refuses an empty HTTP selector.
+		while (path.pop() && path.includes("http") && !Object.keys(valueAt(changed, path) ?? {}).length)
+			changed = withValue(changed, path, undefined);
+	}
+	return changed;
+}

@@ -1,0 +1,149 @@
+// Shows the buttons and forms that add, edit, move, disable and delete an item of the policy.
+import type { Mapping } from "../../../document/values";
+import { Store, useStore } from "../../../lib/store";
+import { Dialog } from "../../../ui/dialog";
+import { Checkbox, Field, Form, Select, type Values } from "../../../ui/form";
+import { Icon, type IconName } from "../../../ui/icon";
+import { toast } from "../../../ui/states";
+import type { EditedPolicy } from "./edited_policy";
+import { type Item, inserted, listAt, moved, type Path, removed, toggled, valueAt, withValue } from "./edits";
+import { type FieldSpec, HTTP_FIELDS, type Kind, SET, TEST, textOf, withForm } from "./fields";
+
+interface FormSpec {
+	title: string;
+	note?: string;
+	edited: EditedPolicy;
+	item: Item;
+	fields: FieldSpec[];
+	change(item: Item): Mapping;
+}
+
+/** An open form keeps the policy from which it started. The review merges later revisions. */
+export const openForm = new Store<FormSpec | null>(null);
+
+function Control({ item, field }: { item: Item; field: FieldSpec }) {
+	const { key, label, type, options, placeholder, isRequired } = field;
+	const text = textOf(item, field);
+	if (type === "flag")
+		return (
+			<Checkbox name={key} initial={!!text}>
+				{label}
+			</Checkbox>
+		);
+	if (options)
+		return <Select label={label} name={key} options={{ ...options, [text]: options[text] ?? text }} initial={text} />;
+	return <Field label={label} name={key} defaultValue={text} placeholder={placeholder} required={isRequired} />;
+}
+
+export function OpenForm() {
+	const form = useStore(openForm);
+	if (!form) return null;
+	const { title, note, edited, item, fields, change } = form;
+	const close = () => openForm.set(null);
+	const hidden = fields.filter((field) => field.isRare && !textOf(item, field));
+	const controls = (some: FieldSpec[]) => (
+		<div class="grid pair">
+			{some.map((field) => (
+				<Control key={field.key} item={item} field={field} />
+			))}
+		</div>
+	);
+	const submit = (values: Values) => edited.checkAndSave(change(withForm(item, fields, values))).then(close);
+	return (
+		<Dialog title={title} onClose={close}>
+			<Form
+				submit="Save to draft"
+				onSubmit={submit}
+				actions={
+					<button type="button" onClick={close}>
+						Cancel
+					</button>
+				}
+			>
+				{note && <p class="muted">{note}</p>}
+				{controls(fields.filter((field) => !hidden.includes(field)))}
+				{hidden.length > 0 && (
+					<details>
+						<summary>More options</summary>
+						{controls(hidden)}
+					</details>
+				)}
+			</Form>
+		</Dialog>
+	);
+}
+
+export const FormOpener = ({ label, ...form }: FormSpec & { label?: string }) => (
+	<button type="button" aria-label={form.title} onClick={() => openForm.set(form)}>
+		{label ?? form.title}
+	</button>
+);
+
+export interface ListProps {
+	edited: EditedPolicy;
+	kind: Kind;
+	list: Path;
+}
+
+export const AddButton = ({ edited, kind, list, to }: ListProps & { to?: string }) => (
+	<FormOpener
+		label={`Add a ${kind.noun}`}
+		title={`Add a ${kind.noun}${to ? ` to ${to}` : ""}`}
+		note={kind.note}
+		edited={edited}
+		item={kind.blank}
+		fields={kind.fields}
+		change={(item) => inserted(edited.policy, list, item)}
+	/>
+);
+
+export function ItemActions({ edited, kind, list, index, rank }: ListProps & { index: number; rank: number }) {
+	const { policy, save } = edited;
+	const path = [...list, index];
+	const item = valueAt(policy, path) as Item;
+	const name = `${kind.noun} ${item.id ?? item.name ?? index + 1}`;
+	const button = (icon: IconName, label: string, action: () => unknown, isUnavailable = false) => (
+		<button
+			type="button"
+			class="quiet"
+			aria-label={label}
+			title={label}
+			disabled={isUnavailable}
+			onClick={() =>
+				Promise.resolve()
+					.then(action)
+					.catch((error: Error) => toast(error.message, "bad"))
+			}
+		>
+			<Icon name={icon} />
+		</button>
+	);
+	const fields =
+		valueAt(item, ["match", "tls", "mode"]) === "intercept" ? [...kind.fields, ...HTTP_FIELDS] : kind.fields;
+	const edit = () =>
+		openForm.set({
+			title: `Edit ${name}`,
+			note: kind.note,
+			edited,
+			item,
+			fields,
+			change: (next) => withValue(policy, path, next),
+		});
+	const [isOrdered, isOff] = [kind !== SET && kind !== TEST, item.enabled === false];
+	return (
+		<div class="icon-buttons">
+			{button("edit", `Edit ${name}`, edit)}
+			{isOrdered && button("up", `Move ${name} up`, () => save(moved(policy, list, rank, rank - 1)), rank === 0)}
+			{isOrdered &&
+				button(
+					"down",
+					`Move ${name} down`,
+					() => save(moved(policy, list, rank, rank + 1)),
+					rank === listAt(policy, list).length - 1,
+				)}
+			{kind !== TEST &&
+				button(isOff ? "play" : "pause", `${isOff ? "Enable" : "Disable"} ${name}`, () => save(toggled(policy, path)))}
+			{button("trash", `Delete ${name}`, () => edited.checkAndSave(removed(policy, list, rank)))}
+		</div>
+	);
+}

@@ -1,0 +1,227 @@
+// Shows the groups, rules, port forwards, sets and tests of the draft or the current policy.
+import type { ComponentChildren } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { withQuery } from "../../../lib/api";
+import { exact } from "../../../lib/format";
+import { useGet, useLoad } from "../../../lib/resource";
+import { useUrl } from "../../../lib/router";
+import { mayWritePolicy } from "../../../lib/session";
+import { type Envelope, PartialNotice } from "../../../ui/coverage";
+import { ActionButton } from "../../../ui/form";
+import { Card, Time } from "../../../ui/layout";
+import { Loaded, Notice } from "../../../ui/states";
+import { Table } from "../../../ui/table";
+import { Action, Selectors } from "../cells";
+import { DraftBar } from "../draft_bar";
+import type { RuleUse } from "../rules";
+import { useCurrentRevision } from "../status";
+import { type Current, type EditedPolicy, loadCurrent, TABLE_RULES_MAX, useEditedPolicy } from "./edited_policy";
+import { type Item, inOrder, listAt, withValue } from "./edits";
+import { DEFAULTS, FORWARD, GROUP, RULE, SET, TEST } from "./fields";
+import { AddButton, FormOpener, ItemActions, type ListProps, OpenForm, openForm } from "./item_form";
+import { FirstSteps, Shortcuts } from "./shortcuts";
+
+const SHOWN_GROUPS_MAX = 50;
+const SECTIONS = [
+	{ key: "inbound", title: "Port forwards", kind: FORWARD },
+	{ key: "sets", title: "Sets", kind: SET },
+	{ key: "tests", title: "Tests", kind: TEST },
+];
+
+const contains = (value: unknown, search = "") =>
+	JSON.stringify(value).toLowerCase().includes(search.trim().toLowerCase());
+const ranked = (items: Item[]) => inOrder(items).map((each, rank) => ({ ...each, rank }));
+type Ranked = ReturnType<typeof ranked>[number];
+
+function detailsOf({ id, name, description, enabled, action, expect, expires, ...rest }: Item) {
+	return "match" in rest ? rest.match : rest;
+}
+
+/** `group` is the owner of rules that count hits. */
+function Items({ group, uses, ...list }: ListProps & { group?: Item; uses: RuleUse[] }) {
+	const { q, rule } = Object.fromEntries(useUrl().searchParams);
+	const owner = { ...group, rules: null };
+	const rows = ranked(listAt(list.edited.policy, list.list)).filter(
+		({ item }) => (!rule || String(item.id) === rule) && contains([owner, item], q),
+	);
+	const hits = ({ item }: Ranked) => {
+		const use = uses.find((each) => each.group === String(group?.id) && each.rule === String(item.id));
+		return (
+			use && (
+				<>
+					{exact(use.hits)}
+					<p class="muted small">
+						<Time at={use.last_used} absent="" />
+					</p>
+				</>
+			)
+		);
+	};
+	const columns = {
+		Name: ({ item }: Ranked) => (
+			<>
+				{item.id === undefined ? (
+					String(item.name ?? "–")
+				) : (
+					<a href={withQuery("/policy/editor", { group: group?.id, rule: item.id })}>
+						<strong>{item.id}</strong>
+					</a>
+				)}
+				<p class="muted small">{item.description}</p>
+			</>
+		),
+		[list.kind === TEST ? "Expects" : group ? "Action" : "State"]: ({ item }: Ranked) => (
+			<Action
+				{...item}
+				action={item.action ?? (group ? "allow" : (item.expect as string))}
+				mode={item.mode ?? group?.mode}
+			/>
+		),
+		[list.kind === SET ? "Content" : "Match"]: ({ item }: Ranked) => <Selectors of={detailsOf(item)} />,
+		...(group && { Hits: hits }),
+	};
+	const keyOf = ({ item, index }: Ranked) =>
+		rows.find((row) => row.item.id === item.id)?.index === index ? `id ${item.id}` : index;
+	return (
+		<div class="policy-items">
+			<Table<Ranked>
+				label={`${group?.id ?? "All"} ${list.kind.noun}s`}
+				rows={rows}
+				rowKey={keyOf}
+				columns={columns}
+				actions={mayWritePolicy() && (({ index, rank }) => <ItemActions {...list} index={index} rank={rank} />)}
+			/>
+		</div>
+	);
+}
+
+function Group({ edited, uses, item, index, rank }: Ranked & { edited: EditedPolicy; uses: RuleUse[] }) {
+	const { id, description, sources, mode, enabled, default_action, threat_action, any_resolver } = item;
+	const rules = { edited, kind: RULE, list: ["source_groups", index, "rules"] };
+	const actions = (
+		<>
+			<AddButton {...rules} to={id} />
+			<ItemActions edited={edited} kind={GROUP} list={["source_groups"]} index={index} rank={rank} />
+		</>
+	);
+	const enforce = (
+		<ActionButton action={() => edited.save(withValue(edited.policy, ["source_groups", index, "mode"], "enforce"))}>
+			Enforce {id}
+		</ActionButton>
+	);
+	return (
+		<Card title={String(id)} note={description} actions={mayWritePolicy() && actions}>
+			<div class="row">
+				<Action enabled={enabled} />
+				<Selectors of={{ ...Object(sources), mode, threat_action, any_resolver }} />
+			</div>
+			{mode === "audit" && (
+				<Notice tone="info" actions={mayWritePolicy() && enforce}>
+					This group only reports what it would deny. Apply the{" "}
+					<a href={withQuery("/policy/suggestions", { group: id })}>suggested rules</a> before you enforce it.
+				</Notice>
+			)}
+			<Items {...rules} group={item} uses={uses} />
+			<div class="muted">
+				If no rule matches:{" "}
+				{default_action ? <Action action={String(default_action)} mode={mode} /> : "the next group decides"}
+			</div>
+		</Card>
+	);
+}
+
+function Sections({ edited }: { edited: EditedPolicy }) {
+	const { policy } = edited;
+	const { q, group } = Object.fromEntries(useUrl().searchParams);
+	const hits = useGet<Envelope<RuleUse>>(`policy/rules?limit=${TABLE_RULES_MAX}`, 5000).data;
+	const uses = hits?.items ?? [];
+	const all = ranked(listAt(policy, ["source_groups"]));
+	const groups = all.filter(({ item }) => (!group || String(item.id) === group) && contains(item, q));
+	return (
+		<>
+			<PartialNotice answer={hits} />
+			{!all.length && mayWritePolicy() && <FirstSteps edited={edited} />}
+			{groups.slice(0, SHOWN_GROUPS_MAX).map((each) => (
+				<Group key={each.item.id} {...each} edited={edited} uses={uses} />
+			))}
+			{groups.length > SHOWN_GROUPS_MAX && (
+				<Notice tone="info">Search to see the other {exact(groups.length - SHOWN_GROUPS_MAX)} groups.</Notice>
+			)}
+			<div class="card">
+				<div class="row spread">
+					<div>
+						If no group decides: <Action action={String(policy.default_policy ?? "as in config.yaml")} />
+					</div>
+					{mayWritePolicy() && (
+						<FormOpener
+							title="Change the default"
+							edited={edited}
+							item={policy}
+							fields={DEFAULTS.fields}
+							change={(next) => next}
+						/>
+					)}
+				</div>
+			</div>
+			{SECTIONS.filter(({ key }) => !group || group === key).map(({ key, title, kind }) => (
+				<Card
+					key={key}
+					title={title}
+					note={!listAt(policy, [key]).length && "None"}
+					actions={mayWritePolicy() && <AddButton edited={edited} kind={kind} list={[key]} />}
+				>
+					<Items
+						edited={edited}
+						kind={kind}
+						list={[key]}
+						group={kind === FORWARD ? { id: key } : undefined}
+						uses={uses}
+					/>
+				</Card>
+			))}
+		</>
+	);
+}
+
+function Document({ current, onReset }: { current: Current; onReset(): void }) {
+	const edited = useEditedPolicy(current);
+	return (
+		<>
+			<DraftBar onReset={onReset}>{!(edited instanceof Error) && <Shortcuts edited={edited} />}</DraftBar>
+			{edited instanceof Error ? (
+				<Notice tone="warn">
+					The table cannot show this text. {edited.message} Use the <a href="/policy/editor">editor</a>.
+				</Notice>
+			) : (
+				<Sections edited={edited} />
+			)}
+		</>
+	);
+}
+
+export function PolicyTable({ whenTooLarge }: { whenTooLarge: ComponentChildren }) {
+	const [resetCount, setResetCount] = useState(0);
+	const current = useLoad(String(resetCount), loadCurrent);
+	const revision = useCurrentRevision();
+	useEffect(() => {
+		if (current.data !== undefined && current.data?.source.revision !== revision) current.reload();
+	}, [revision, current.data === undefined]);
+	useEffect(() => () => openForm.set(null), []);
+	return (
+		<>
+			<Loaded resource={current}>
+				{(data) =>
+					data ? (
+						<Document current={data} onReset={() => setResetCount(resetCount + 1)} />
+					) : (
+						<>
+							<Notice tone="info">This policy is too large for forms. Change it in the editor.</Notice>
+							{whenTooLarge}
+						</>
+					)
+				}
+			</Loaded>
+			<OpenForm />
+		</>
+	);
+}

@@ -1,0 +1,187 @@
+"""Tests random form edits against the same edits on the policy as PyYAML reads it, and tests the merge of drafts."""
+import collections
+import functools
+import json
+import operator
+import os
+import random
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+import yaml
+
+HERE = Path(__file__).parent
+OFFICE, STYLES = (HERE.parent / "lab/office_policy.yaml").read_text(), (HERE / "styles.yaml").read_text()
+ALIASES = """x-web: &web {proto: tcp, dst_ports: &ports [80, 443]}
+source_groups:
+  - &first
+    id: one
+    mode: enforce
+    sources: &lan
+      cidrs: [10.0.0.0/24]
+    rules: &rules
+      - &base {id: a, action: &verb allow, match: *web}
+      - {<<: *base, id: b}
+      - id: c
+        action: *verb
+        match:
+          <<: [*web]
+          src_ports: *ports
+  - {id: two, mode: audit, sources: *lan, rules: *rules}
+  - <<: *first
+    id: three
+"""
+SEED_COUNT, EDIT_COUNT = 200 if os.environ.get("NW_SOAK") else 12, 12
+TEXTS = ["", "plain words", "no", "12:30", "007", "a: b # c", "'\"\\", "*x, [y]", "grüße 😀", "$& \u2028.", "2030-01-01"]
+NAMING = {"description": [(text, text or None) for text in TEXTS]}
+# Each field has the texts that a user types, and their values.
+FIELDS = {
+    "RULE": NAMING | {"action": [("reject", "reject")], "match.proto": [("", None), ("udp", "udp"), ("tcp udp", ["tcp", "udp"])],
+                      "match.hosts": [("", None), ("*.b.example; a.example", ["*.b.example", "a.example"])],
+                      "match.dst_ports": [("", None), ("443, 22,1-9", [443, 22, "1-9"])]},
+    "GROUP": NAMING | {"default_action": [("", None), ("allow", "allow")], "sources.cidrs": [("", None), ("10.0.1.0/24 ::/0", ["10.0.1.0/24", "::/0"])]},
+    "SET": NAMING | {"entries": [("", None), ("192.0.2.2 192.0.2.1", ["192.0.2.2", "192.0.2.1"]), ("x.test 192.0.2.1", ["x.test", "192.0.2.1"])]},
+    "FORWARD": NAMING | {"forward_to": [("10.0.0.5:22", "10.0.0.5:22")]}}
+BLANKS = {"RULE": {"action": "allow", "match": {}}, "GROUP": {"mode": "enforce", "sources": {}, "default_action": "deny"}, "SET": {},
+          "FORWARD": {"from": ["any"], "proto": "tcp"}}
+RULES = ["source_groups", 0, "rules"]
+
+
+def parsed(text):
+    return json.loads(json.dumps(yaml.load(text, yaml.CSafeLoader)))  # Aliases become copies.
+
+
+def at(root, path):
+    return functools.reduce(operator.getitem, path, root)
+
+
+def fill(item, kind, draw):
+    """Changes one field of the item. Returns what the user types, and the path of the field."""
+    key = draw.choice(list(FIELDS[kind]))
+    (typed, value), (*parents, last) = draw.choice(FIELDS[kind][key]), key.split(".")
+    if value:
+        at(item, parents)[last] = value
+    elif at(item, parents).get(last):
+        del at(item, parents)[last]
+    return {key: typed}, [*parents, last]
+
+
+def random_edit(policy, draw):
+    """Changes the policy. Returns the same edit for the console, and the path that it touches."""
+    kind, path = draw.choice([("GROUP", ["source_groups"]), ("SET", ["sets"]), ("FORWARD", ["inbound"]),
+                              *(("RULE", ["source_groups", index, "rules"]) for index in range(len(policy["source_groups"])))])
+    owner = at(policy, path[:-1])
+    items = owner[path[-1]] = owner.get(path[-1]) or []
+    verb = draw.choice(["add", "edit", "edit", "edit", "move", "delete", "toggle"]) if items else "add"
+    if verb == "add":
+        items.append(json.loads(json.dumps({"id": f"n{draw.getrandbits(30)}", **BLANKS[kind]})))
+        return [verb, path, kind, fill(items[-1], kind, draw)[0] | {"id": items[-1]["id"]}], [*path, len(items) - 1]
+    index, target = draw.randrange(len(items)), draw.randrange(len(items))
+    if verb == "edit":
+        typed, field = fill(items[index], kind, draw)
+        return [verb, [*path, index], kind, typed], [*path, index, *field]
+    if verb == "toggle":
+        if items[index].pop("enabled", True):
+            items[index]["enabled"] = False
+        return [verb, [*path, index]], [*path, index, "enabled"]
+    item = items.pop(index)
+    if verb == "delete":
+        return [verb, path, index], [*path, index]
+    items.insert(target, item)
+    return [verb, path, index, target], [*path, -1]
+
+
+def last_line(node):
+    if isinstance(node, yaml.CollectionNode) and not node.flow_style:
+        return last_line(node.value[-1][1] if isinstance(node, yaml.MappingNode) else node.value[-1])
+    return node.end_mark.line - (node.end_mark.column == 0)
+
+
+def touched_lines(text, path):
+    """These are the lines of the entry at the path with the comments above it, or of the flow collection around it."""
+    lines, node, first, owner = text.split("\n"), yaml.compose(text, yaml.CSafeLoader), 0, set()
+    for key in path:
+        if isinstance(node, yaml.ScalarNode) or node.flow_style:
+            break
+        entries = ({name.value: (name, value) for name, value in node.value} if isinstance(node, yaml.MappingNode)
+                   else {index: (item, item) for index, item in enumerate(node.value)})
+        if key not in entries:
+            return set()
+        owner = {first} if len(entries) == 1 else set()  # It becomes [] or {}.
+        start, node = entries[key]
+        first = start.start_mark.line
+        if isinstance(key, str) and lines[first].lstrip().startswith("-"):
+            owner.add(last_line(node) + 1)  # The next key takes over the dash.
+    while first and (lines[first - 1].strip() in ("", "-") or lines[first - 1].lstrip().startswith("#")):
+        first -= 1
+    return owner | set(range(first, last_line(node) + 1))
+
+
+class FormEdits(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        bundle = f"{cls.enterClassContext(tempfile.TemporaryDirectory())}/edits.cjs"
+        subprocess.run(["esbuild", HERE / "form_edits.ts", "--bundle", "--platform=node", "--log-level=warning", f"--outfile={bundle}"], check=True)
+        cls.console = cls.enterClassContext(subprocess.Popen(["node", bundle], stdin=subprocess.PIPE, stdout=subprocess.PIPE, encoding="utf-8"))
+
+    def ask(self, *words):
+        print(json.dumps(words), file=self.console.stdin, flush=True)
+        return json.loads(self.console.stdout.readline())
+
+    def edited(self, text, *edit):
+        answer = self.ask(text, *edit)
+        self.assertIn("text", answer, f"{edit}\n{text}")
+        return answer["text"]
+
+    def check_sequence(self, text, draw):
+        policy, has_aliases = parsed(text), text == ALIASES
+        for _ in range(EDIT_COUNT):
+            edit, path = random_edit(policy, draw)
+            after = self.edited(text, *edit)
+            context = f"{edit}\n{text}\n{after}"
+            self.assertEqual(parsed(after), policy, context)
+            touched = touched_lines(text, path)
+            kept = [line for number, line in enumerate(text.split("\n")) if number not in touched and not has_aliases]
+            self.assertFalse(collections.Counter(kept) - collections.Counter(after.split("\n")), context)
+            rest = iter(after.split("\n"))
+            self.assertTrue(edit[0] == "move" or all(line in rest for line in kept), context)
+            text = after
+
+    def test_edits_give_the_same_policy_and_leave_other_lines_alone(self):
+        for text in (OFFICE, OFFICE.rstrip(), STYLES, STYLES.replace("\n", "\r\n"), ALIASES, yaml.dump(parsed(OFFICE)),
+                     json.dumps(parsed(OFFICE), indent=2), "default_policy: deny\nsource_groups: []\n"):
+            with self.subTest(text[:30]):
+                for seed in range(SEED_COUNT):
+                    self.check_sequence(text, random.Random(seed))
+
+    def test_aliases_stay_unless_their_value_changes(self):
+        self.assertEqual(self.edited(ALIASES, "toggle", ["source_groups", 1]), ALIASES.replace("*rules}", "*rules, enabled: false}"))
+
+    def test_comments_move_with_their_item_and_survive_a_rename(self):
+        self.assertIn("packages.\n  - id: ci-runners", self.edited(OFFICE, "move", ["source_groups"], 0, 2))
+        self.assertEqual(self.edited(OFFICE, "edit", [*RULES, 2], "RULE", {"id": "mirror"}), OFFICE.replace("old-mirror", "mirror"))
+        self.assertEqual(self.edited(STYLES, "edit", ["sets", 0], "SET", {"entries": "192.0.2.2 192.0.2.3"}), STYLES.replace("    192.0.2.1,   # first\n", ""))
+
+    def test_priorities_do_not_change_the_order_that_the_table_shows(self):
+        text = "source_groups: [{id: a}, {id: b}, {id: c}, {id: d, priority: 1}]"
+        for edit, order in (["delete", ["source_groups"], 0], "bdc"), (["move", ["source_groups"], 2, 0], "dabc"):
+            groups = parsed(self.edited(text, *edit))["source_groups"]
+            self.assertEqual("".join(each["id"] for each in sorted(groups, key=lambda each, groups=groups: each.get("priority", groups.index(each)))), order)
+
+    def test_drafts_merge_unless_they_overlap(self):
+        mine, theirs = (self.edited(OFFICE, "add", RULES, "RULE", {"id": name}) for name in ("mine", "theirs"))
+        merged = self.edited(OFFICE, "merge", "# my note\n" + mine, theirs + "# their note\n")
+        self.assertEqual([rule["id"] for rule in at(parsed(merged), RULES)][3:], ["mine", "theirs"])
+        self.assertEqual(merged.count(" note\n"), 2)
+        moved, disabled = self.edited(OFFICE, "move", RULES, 0, 2), self.edited(OFFICE, "toggle", [*RULES, 0])
+        self.assertEqual(self.edited(OFFICE, "merge", moved, disabled), self.edited(disabled, "move", RULES, 0, 2))
+        for first, second, path in ((disabled, self.edited(OFFICE, "delete", RULES, 0), "source-code"), (disabled, OFFICE.replace("22, ", ""), "source-code"),
+                                    (moved, self.edited(OFFICE, "move", RULES, 0, 1), "the order of"),
+                                    (OFFICE.replace("0/25", "0/26"), OFFICE.replace("0/25", "0/24"), "cidrs")):
+            self.assertIn(path, self.ask(OFFICE, "merge", first, second)["error"])
+
+
+if __name__ == "__main__":
+    unittest.main()
