@@ -94,6 +94,7 @@ FORMATS = {
     "`sets.db`": ("userspace/controller/sets/named/list_cache.h", "cache_format = "), "`sets-1`": ("userspace/policy/sets/tables/set_file.h", '"sets-'),
     "list updates": ("userspace/cluster/distribution/list_updates", "neuwerk lists "),
     "`threat-findings.json`": ("userspace/features/threats/threats.h", "findings_format = "),
+    "`history.db`": ("userspace/telemetry/history/", "history_format = "), "`changes.db`": ("userspace/features/changes/", "changes_format = "),
     "`rule-hits`": ("userspace/telemetry/usage/rule_usage.cpp", "neuwerk rule-hits "),
     "store/state.db": ("userspace/store/state/", "schema_version = "), "store/raft.db": ("userspace/store/consensus/", "schema_version = "),
     "audit.db": ("userspace/telemetry/findings/", "schema_version = "), "pinned BPF maps": ("bpf/abi/", "#define NW_ABI_VERSION "),
