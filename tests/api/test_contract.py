@@ -66,6 +66,7 @@ BODIES = {
 }
 # The bodies of these routes are tested elsewhere, or need a cluster or a dataplane.
 WITHOUT = {
+    ("PUT", f"{V1}/clients/{{address}}/label"),  # tests/history has it
     ("PUT", f"{V1}/policy/groups/{{group}}/rules/{{rule}}"),  # the rules of POLICY
     ("POST", f"{V1}/events"), ("POST", f"{V1}/fabrics/{{name}}/keys/{{verb}}"), ("PUT", f"{V1}/caches/{{name}}/{{key}}"),
     ("PUT", f"{V1}/secrets/{{name}}"),

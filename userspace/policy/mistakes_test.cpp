@@ -97,8 +97,7 @@ TEST_CASE("a misspelt key explains the key that is missing")
 
 TEST_CASE("a rule cannot be switched off by an unknown key")
 {
-	CHECK(contains(refusal(with_rule("enabled: false, match: {proto: tcp}")),
-		       "delete it or comment it out"));
+	CHECK(contains(refusal(with_rule("disabled: true, match: {proto: tcp}")), "enabled: false"));
 }
 
 TEST_CASE("keys that begin with x- are free for notes and anchors, and are kept")

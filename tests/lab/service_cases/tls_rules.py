@@ -379,4 +379,6 @@ class TwoArms(EveryForm, ServiceTest):
         finally:
             self.kill(pid, signal.SIGKILL)
         eventually(lambda: all(map(self.passes_to, ADDRESSES)), "the poller reconnects", self.patience_s)
+        eventually(lambda: all(each["ok"] for each in self.appliance.ctl("status")["checks"] if each["name"] == "service_plane"),
+                   "neuwerkd reconnects", self.patience_s)
         self.assertEqual(request(connection)[0], 200)

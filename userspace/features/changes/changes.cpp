@@ -82,6 +82,8 @@ void Changes::record(const AdminRequest &ended)
 
 api::Response Changes::list(api::Services &services, const api::Call &call)
 {
+	if (!context_.startup.is_serving)
+		return api::error_response(503, "neuwerkd is starting");
 	QueryReader query(call);
 	const history::Filter filter = read_times_and_word(query);
 	const auto kind = query.enumerator<ChangeTable::Kind>("kind", ChangeTable::kind_names);

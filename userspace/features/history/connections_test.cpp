@@ -1,5 +1,6 @@
 // Tests that the records of a connection have each of its bytes once.
 #include "features/history/connections.h"
+#include "features/history/flow_budget.h"
 
 #include <doctest/doctest.h>
 
@@ -40,4 +41,18 @@ TEST_CASE("a short connection has one record, and a long one has a record for ea
 	restarted.on_open(reading(31, 500), describe);
 	restarted.on_end(reading(32, 550), describe);
 	CHECK(rows() == Rows{{32, 0, 50}});
+}
+
+TEST_CASE("a flood of flows is summed, and uses no budget of another client")
+{
+	neuwerk::daemon::FlowBudget budget;
+	history::Aggregator aggregator(100, 0);
+	int recorded = 0;
+	for (int number = 0; number < 50'000; number++)
+		recorded += budget.admit(ipv4(1), 5000, {1}) ? 1 : 0;
+	CHECK(recorded == 2000);
+	CHECK(budget.admit(ipv4(2), 5000, {1}));
+	budget.flush(aggregator);
+	CHECK(aggregator.take().at(0).amounts.count == 48'000);
+	CHECK(budget.admit(ipv4(1), 6000, {1}));
 }

@@ -6,6 +6,7 @@
 #include "features/status/flow_names.h"
 #include "neuwerk/v1/proxy.pb.h"
 #include "path/packet.h"
+#include "policy/model/abi_address.h"
 #include "policy/model/verdicts.h"
 
 namespace neuwerk::daemon {
@@ -39,6 +40,19 @@ dataplane::TrafficEvent event_of_flow(const v1::Flow &flow)
 		.bytes_in = flow.bytes_in(),
 		.duration_ms = flow.age_ms(),
 		.server_name = flow.server_name()};
+}
+
+// Scans have recorded a part of a long flow, so its end is never summed.
+bool is_within(FlowBudget &budget, const dataplane::EventRecord &raw, const model::FlowDetails &details,
+	       std::int64_t time_ms)
+{
+	const bool is_start = raw.event.kind == NW_EVENT_flow_started;
+	if (!is_start && (raw.event.kind != NW_EVENT_flow_ended ||
+			  details.age_ms >= details.idle_ms + ConnectionHistory::long_flow_ms))
+		return true;
+	return budget.admit(model::from_abi(raw.event.source), time_ms,
+			    {is_start ? 1 : 0, static_cast<std::int64_t>(raw.bytes_out),
+			     static_cast<std::int64_t>(raw.bytes_in)});
 }
 
 } // namespace
@@ -115,10 +129,13 @@ history::Record HistoryRecorder::denial_of(const dataplane::TrafficEvent &event)
 void HistoryRecorder::on_batch(const v1::EventBatch &batch)
 {
 	const dataplane::EventClock clock;
+	const std::scoped_lock lock(budget_mutex_);
 	int index = -1;
 	dataplane::for_each_record(batch, [&](const dataplane::EventRecord &raw,
 					      const model::FlowDetails &details) {
 		index++;
+		if (!is_within(budget_, raw, details, clock.unix_ms_of(raw.event)))
+			return;
 		dataplane::TrafficEvent event = dataplane::event_of(raw, details);
 		event.time_ms = clock.unix_ms_of(raw.event);
 		if (index < batch.flow_names_size())
@@ -135,6 +152,7 @@ void HistoryRecorder::on_batch(const v1::EventBatch &batch)
 		else if (!event.is_tls_denial() && std::cmp_greater_equal(raw.event.time_ns, since_ns_))
 			denials_.add_sample(raw.event);
 	});
+	budget_.flush(aggregator_);
 	if (batch.lost() > 0)
 		aggregator_.add({.position = {unix_ms()},
 				 .is_aggregate = true,

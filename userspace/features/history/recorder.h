@@ -2,6 +2,7 @@
 #pragma once
 
 #include "features/history/connections.h"
+#include "features/history/flow_budget.h"
 #include "features/logs/records/denial_merger.h"
 #include "features/status/status.h"
 #include "telemetry/events/traffic_events.h"
@@ -38,6 +39,8 @@ private:
 	history::Aggregator &aggregator_;
 	const std::int64_t since_ns_;
 	ConnectionHistory connections_;
+	std::mutex budget_mutex_;
+	FlowBudget budget_;
 	logs::DenialMerger denials_;
 	Instant scan_due_;
 	std::mutex answers_mutex_;

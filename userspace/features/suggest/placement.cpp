@@ -34,7 +34,8 @@ std::size_t narrowest_group(const std::vector<model::SourceGroup> &groups, const
 	int best_length = -1;
 	for (std::size_t group = 0; group < groups.size(); group++)
 		for (const Network &network : groups[group].sources.prefixes)
-			if (network.length > best_length && network.contains(client)) {
+			if (!groups[group].is_disabled && network.length > best_length &&
+			    network.contains(client)) {
 				best = group;
 				best_length = network.length;
 			}
@@ -46,7 +47,8 @@ Place place_before(const Evaluator &current, model::Decider decider, const Addre
 {
 	const auto &groups = current.policy.source_groups;
 	const auto is_clients_own = [&](std::size_t index) {
-		return groups[index].sources == model::Sources{{{client, client.bit_count()}}, {}};
+		return !groups[index].is_disabled &&
+		       groups[index].sources == model::Sources{{{client, client.bit_count()}}, {}};
 	};
 	std::size_t group = model::index_of_group(decider.group);
 	if (group >= groups.size())

@@ -15,9 +15,10 @@ bool denies_threat_feed(const Evaluator &current, const model::Rule &rule)
 		const auto found = current.lists.feeds.find(name);
 		return found != current.lists.feeds.end() && found->second.is_threat;
 	};
-	return rule.action == model::Action::deny && rule.match.sets &&
+	return rule.action == model::Action::deny && rule.expires_s != model::disabled_s && rule.match.sets &&
 	       std::ranges::any_of(current.policy.sets, [&](const model::NamedSet &set) {
-		       return std::ranges::count(rule.match.sets->destinations, set.id) != 0 &&
+		       return !set.is_disabled &&
+			      std::ranges::count(rule.match.sets->destinations, set.id) != 0 &&
 			      std::ranges::any_of(set.feeds, is_threat_feed);
 	       });
 }
@@ -125,6 +126,8 @@ std::string bypassed_threat_check(const Evaluator &current, const Place &place)
 		const model::SourceGroup &group = groups[index];
 		const bool has_all_clients = index == place.group || has_all(group.sources, own.sources);
 		is_later |= index == place.group;
+		if (group.is_disabled)
+			continue;
 		if (!is_later && has_all_clients)
 			earlier.add(group);
 		if (!is_later || !may_share_clients(group.sources, own.sources))

@@ -134,10 +134,10 @@ api::Response Users::list_sessions(const api::Services &services) const
 	return {.body = json::serialize(items)};
 }
 
-api::Response Users::end_session(const api::Call &call)
+api::Response Users::end_session(const state::Store &store, const api::Call &call)
 {
 	const std::string id = api::parse_uuid(call.parameters.at(0)).value_or("");
-	json_fields::Reader fields(records_->get(cluster_.store(), text(records::key::sessions, id)), id);
+	json_fields::Reader fields(records_->get(store, text(records::key::sessions, id)), id);
 	if (!fields.check())
 		return api::error_response(404, "session not found");
 	EventRequest request{.topic = std::string(topic::token),
@@ -198,7 +198,7 @@ void Users::add_routes(api::Routes &routes, api::Services &services)
 	    [this, &services](const api::Call &) { return list_sessions(services); });
 	add(Method::erase, "/api/v1/auth/sessions/{id}", Access::admin,
 	    {.summary = "End a session and revoke its token", .success = 204},
-	    std::bind_front(&Users::end_session, this));
+	    std::bind_front(&Users::end_session, this, std::cref(services.store)));
 	add(Method::get, "/api/v1/auth/user-names", Access::user,
 	    {.summary = "Get the names of single sign-on users by subject",
 	     .response = R"({"type": "object", "additionalProperties": {"type": "string"}})"},

@@ -32,7 +32,7 @@ public:
 private:
 	void save(const std::string &key, std::string value);
 	[[nodiscard]] api::Response list_sessions(const api::Services &services) const;
-	[[nodiscard]] api::Response end_session(const api::Call &call);
+	[[nodiscard]] api::Response end_session(const state::Store &store, const api::Call &call);
 	[[nodiscard]] api::Response end_provider_sessions(const api::Call &call, api::Response response);
 
 	Context &context_;

@@ -142,8 +142,7 @@ std::string advice(std::string_view key, const std::vector<std::string_view> &kn
 		return std::ranges::find(known, candidate) != known.end();
 	};
 	if (word == "enabled" || word == "disabled" || word == "active")
-		return "everything in the document is active: to disable an entry, delete it or comment it "
-		       "out";
+		return "to disable a group, a rule or a set, give it `enabled: false`";
 	if (const std::string_view near = nearest(word, known); !near.empty())
 		return text("did you mean ", near, '?');
 	for (const Synonym &synonym : synonyms)
