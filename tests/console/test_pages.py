@@ -291,7 +291,7 @@ class Console(LiveTest):
         later = [fetch(f"/assets/{name}") for file in first for name in re.findall(r'import\("\./([^"]+)', gzip.decompress(file).decode())]
         first_kib, all_kib = (sum(map(len, files)) / 1024 for files in (first, first + later))
         measured(f"the first page has {first_kib:.0f} KiB, and the whole console {all_kib:.0f} KiB")
-        self.assertTrue(first_kib <= 100 and first_kib < all_kib <= 300)
+        self.assertTrue(first_kib <= 100 and first_kib < all_kib <= 250)
         with self.assertRaisesRegex(urllib.error.HTTPError, "404"):
             fetch("/assets/main-EARLIER.js")
 

@@ -244,3 +244,12 @@ TEST_CASE("unrelated owners do not share a rule")
 }
 
 } // namespace neuwerk::suggest
+
+TEST_CASE("no rule is proposed in a disabled group")
+{
+	const Outcome outcome("source_groups:\n"
+			      "- {id: old, enabled: false, mode: enforce, sources: {cidrs: [10.0.0.0/25]}}\n"
+			      "- {id: apps, mode: enforce, sources: {cidrs: [10.0.0.0/24]}}\n",
+			      {packet("", 22)});
+	CHECK(outcome.allows("", 22));
+}
