@@ -22,11 +22,9 @@ static std::map<std::string, Placement> places_of_node_settings()
 
 namespace {
 
-std::map<Placement, std::vector<std::string_view>> expected_places()
-{
-	using enum Placement;
-	return {
-		// clang-format off
+using enum Placement;
+const std::map<Placement, std::vector<std::string_view>> expected_places = {
+	// clang-format off
 		{leader, {
 			"PUT /api/v1/secrets/{name}", "DELETE /api/v1/secrets/{name}", "POST /api/v1/config",
 			"POST /api/v1/config/adopt", "POST /api/v1/config/promote", "DELETE /api/v1/nodes/{name}",
@@ -94,9 +92,8 @@ std::map<Placement, std::vector<std::string_view>> expected_places()
 			"DELETE /api/v1/policies", "GET /api/v1/policies/{id}", "POST /api/v1/policies/{id}",
 			"PUT /api/v1/policies/{id}", "PATCH /api/v1/policies/{id}", "POST /api/v1/policies/by-name/{name}",
 			"PATCH /api/v1/policies/by-name/{name}", "DELETE /api/v1/policies/by-name/{name}"}},
-		// clang-format on
-	};
-}
+	// clang-format on
+};
 
 } // namespace
 
@@ -104,7 +101,7 @@ TEST_CASE("every route declares which member answers it")
 {
 	using enum Placement;
 	auto places = places_of_node_settings();
-	for (const auto &[placement, names] : expected_places())
+	for (const auto &[placement, names] : expected_places)
 		for (const std::string_view name : names)
 			places.emplace(name, placement);
 	static Routes routes; // RouteFixture takes a function, which captures nothing

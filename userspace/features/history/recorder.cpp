@@ -1,6 +1,8 @@
 // Chooses the fields of each kind of record.
 #include "features/history/recorder.h"
 
+#include "base/spelling.h"
+#include "base/text.h"
 #include "controller/sets/named/named_sets.h"
 #include "features/dns/dns.h"
 #include "features/status/flow_names.h"

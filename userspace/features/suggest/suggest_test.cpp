@@ -92,6 +92,15 @@ struct Outcome {
 
 } // namespace
 
+TEST_CASE("no rule is proposed in a disabled group")
+{
+	const Outcome outcome("source_groups:\n"
+			      "- {id: old, enabled: false, mode: enforce, sources: {cidrs: [10.0.0.0/25]}}\n"
+			      "- {id: apps, mode: enforce, sources: {cidrs: [10.0.0.0/24]}}\n",
+			      {packet("", 22)});
+	CHECK(outcome.allows("", 22));
+}
+
 TEST_CASE("names share a rule only if they use the same ports, and a second run adds nothing")
 {
 	const Findings findings{lookup("a.shop.test"),
@@ -244,12 +253,3 @@ TEST_CASE("unrelated owners do not share a rule")
 }
 
 } // namespace neuwerk::suggest
-
-TEST_CASE("no rule is proposed in a disabled group")
-{
-	const Outcome outcome("source_groups:\n"
-			      "- {id: old, enabled: false, mode: enforce, sources: {cidrs: [10.0.0.0/25]}}\n"
-			      "- {id: apps, mode: enforce, sources: {cidrs: [10.0.0.0/24]}}\n",
-			      {packet("", 22)});
-	CHECK(outcome.allows("", 22));
-}
