@@ -36,6 +36,7 @@ def query_alone(path: Path, number: int) -> object:
 
 def measure(count: int, rounds: int) -> dict[str, list[float]]:
     from lab.appliance import Appliance
+    from lab.hosts import FAR
     with Appliance("bench-history") as node:
         node.stop()
         path, span_ms = node.directory / "state/history.db", DAYS * 86_400_000
@@ -44,6 +45,7 @@ def measure(count: int, rounds: int) -> dict[str, list[float]]:
                                     "clients": b"".join(bytes([10, 0, 1, number]) for number in range(CLIENT_COUNT))})
         print(f"{count:,} records take {path.stat().st_size / count:.0f} bytes each")
         node.config["history"] = {"max_size_mib": 1 << 16}
+        node.config["dns"] = {"upstreams": [FAR]}  # Without a resolver, the lookup of the name waits for its timeout.
         node.start()
         actions = {"neuwerk, a client's night": lambda n: not node.ctl("client", "show", f"10.0.1.{n}", "--since", f"{NIGHT_S}s")["truncated"],
                    "SQLite alone": lambda n: query_alone(path, n),
