@@ -66,9 +66,8 @@ Result<> list_findings(const Session &session)
 	if (range->since_s)
 		session.note(text("since ", format_time(*range->since_s)));
 	session.print(render_findings(answer->json, session.style));
-	for (const Json &fault : answer->json["node_errors"].items())
-		session.warn(
-			text("node ", fault["node_id"].text(), " did not answer: ", fault["error"].text()));
+	for (const std::string &warning : node_warnings(answer->json))
+		session.warn(warning);
 	return {};
 }
 
