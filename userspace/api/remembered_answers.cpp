@@ -216,8 +216,12 @@ void remember_answers(Routes &routes, Services &services)
 		if (!route.change) // what changes them itself, and asks for request_name()
 			route.change = [handle = std::move(route.handle)](
 					       const Call &call, state::Session &) { return handle(call); };
-		route.handle = [answers, change = std::exchange(route.change, nullptr)](const Call &call) {
-			return answers->answer(change, call);
+		route.handle = [answers, change = std::exchange(route.change, nullptr),
+				await_effect = route.await_effect](const Call &call) {
+			Response response = answers->answer(change, call);
+			if (await_effect)
+				await_effect();
+			return response;
 		};
 	}
 }

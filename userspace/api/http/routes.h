@@ -72,6 +72,8 @@ struct Route {
 	// Replaces `handle` on a route that changes records. All writes must use the session
 	// (remembered_answers.h).
 	std::function<Response(const Call &, state::Session &)> change = nullptr;
+	// Runs between the commit of a change and its response.
+	std::function<void()> await_effect = nullptr;
 };
 
 using Routes = std::vector<Route>;

@@ -53,6 +53,7 @@ public:
 		watch_.reset();
 		thread_.stop();
 	}
+	void await_listeners();
 	[[nodiscard]] interception::NodeRole role() const;
 	[[nodiscard]] CaState state() const
 	{
@@ -79,6 +80,7 @@ private:
 	std::atomic<distribution::Distributor *> distributor_ = nullptr;
 	std::shared_ptr<state::Store::Watch> watch_;
 	bool is_started_ = false;
+	std::atomic<bool> follows_store_ = false;
 
 	// These belong to the thread.
 	Instant read_due_ = Instant::min();
@@ -117,8 +119,22 @@ void InterceptionCa::Worker::start(Phase phase)
 				});
 			});
 		thread_.start(ca_tick_period, [this] { follow_store(); });
+		follows_store_ = true;
 		is_started_ = true;
 	}
+}
+
+// Returns when the listeners have the CA of the store. Each loop runs its tasks in order.
+void InterceptionCa::Worker::await_listeners()
+{
+	if (!follows_store_)
+		return;
+	(void)thread_.loop.call([this] {
+		read_due_ = Instant::min();
+		follow_store();
+		return Result<>();
+	});
+	(void)context_.loop.call([] { return Result<>(); });
 }
 
 interception::NodeRole InterceptionCa::Worker::role() const
@@ -236,7 +252,10 @@ void InterceptionCa::stop()
 
 void InterceptionCa::add_routes(api::Routes &routes, api::Services &services)
 {
+	const std::size_t first = routes.size();
 	interception::add_ca_routes(routes, services, worker_->role());
+	for (api::Route &route : std::span(routes).subspan(first))
+		route.await_effect = [this] { worker_->await_listeners(); };
 }
 
 // It never fails /ready: all nodes share the CA, and they still forward the traffic that needs none.

@@ -32,7 +32,8 @@ void ProxyRunner::require(bool is_needed)
 void ProxyRunner::await_serving(Duration timeout)
 {
 	std::unique_lock lock(mutex_);
-	changed_.wait_for(lock, timeout, [this] { return !is_check_due_ && state_.fault.empty(); });
+	changed_.wait_for(lock, timeout,
+			  [this] { return !is_check_due_ && !is_applying_change_ && state_.fault.empty(); });
 }
 
 void ProxyRunner::begin_watching()
@@ -45,10 +46,13 @@ void ProxyRunner::begin_watching()
 
 void ProxyRunner::set_signer(v1::ProxySigner signer)
 {
-	const std::scoped_lock lock(mutex_);
+	std::unique_lock lock(mutex_);
 	*given_.mutable_signer() = std::move(signer);
 	is_check_due_ = true;
 	changed_.notify_all();
+	changed_.wait_for(lock, signer_timeout, [this] {
+		return (!is_check_due_ && !is_applying_change_) || !state_.fault.empty();
+	});
 }
 
 void ProxyRunner::set_upstream(v1::ProxyUpstream upstream)
@@ -98,6 +102,7 @@ void ProxyRunner::run(const std::stop_token &stop)
 	for (std::unique_lock lock(mutex_); !stop.stop_requested();) {
 		const v1::ProxyAnswers answers = std::exchange(answers_, {});
 		const bool is_changed = std::exchange(is_check_due_, false);
+		is_applying_change_ = is_changed;
 		const bool is_due = is_changed || deps_.clock.now() >= due;
 		State next = state_;
 		const auto given = is_due ? given_ : v1::ProxySettings();
@@ -113,6 +118,7 @@ void ProxyRunner::run(const std::stop_token &stop)
 			due = deps_.clock.now() + (next.fault.empty() ? check_period : pause);
 		}
 		lock.lock();
+		is_applying_change_ = false;
 		next.is_needed = state_.is_needed;
 		state_ = std::move(next);
 		changed_.notify_all();

@@ -20,6 +20,7 @@ namespace neuwerk::daemon {
 class ProxyRunner {
 public:
 	static constexpr Duration check_period = std::chrono::milliseconds(500);
+	static constexpr Duration signer_timeout = std::chrono::seconds(3);
 	static constexpr Duration retire_delay = std::chrono::seconds(10);
 	static constexpr Duration hang_timeout = std::chrono::seconds(30); // then the proxy is replaced
 
@@ -48,6 +49,7 @@ public:
 	void await_serving(Duration timeout);
 	// Until this call, the proxy keeps its events and queries.
 	void begin_watching();
+	// Returns when a serving proxy has it, or after signer_timeout.
 	void set_signer(v1::ProxySigner signer);
 	void set_upstream(v1::ProxyUpstream upstream); // for the next check
 	// Returns when a serving proxy has them, or after check_period.
@@ -87,7 +89,7 @@ private:
 	std::shared_ptr<const v1::ProxyBlocks> blocks_,
 		sent_blocks_; // null: The proxy keeps those that it has.
 	v1::ProxyAnswers answers_;
-	bool is_check_due_ = true;
+	bool is_check_due_ = true, is_applying_change_ = false;
 
 	std::jthread thread_;
 };
