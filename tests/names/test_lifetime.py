@@ -53,6 +53,8 @@ class Restarts(NamesTest):
         if not SOAK:
             self.skipTest("takes more than a minute: scripts/test soak-dns")
         idle, used = self.learn("idle.allowed"), self.learn("used.allowed")
+        for name in ("idle.allowed", "used.allowed"):  # The proxy would refresh a name that still resolves.
+            del self.upstream.zone[name]
         with self.appliance.client.connect((used, WEB)) as connection:
             eventually(lambda: idle not in self.granted(), "the idle one ends", 90)
             self.assert_shut(idle)

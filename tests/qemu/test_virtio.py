@@ -53,7 +53,7 @@ class StockKernel(unittest.TestCase):
     def test_a_capture_sees_a_connection_in_the_driver(self) -> None:
         self.guest.run("neuwerkctl capture -w /tmp/packets -c 3 tcp >/tmp/totals 2>&1 &\nuntil [ -s /tmp/packets -o -s /tmp/totals ]; do sleep 1; done")
         self.assertEqual(self.site.seen_as(ALLOWED, PATIENCE_S), APPLIANCE)
-        self.assertIn("3 packets captured, 0 lost", eventually(lambda: self.guest.run("cat /tmp/totals"), "it ends", PATIENCE_S))
+        self.assertIn("3 packets captured, 0 lost", eventually(lambda: self.guest.attempt("grep captured /tmp/totals")[1], "it ends", PATIENCE_S))
 
     def test_every_queue_has_a_socket_in_copy_mode_and_begins_flows(self) -> None:
         self.assertIn(f"{2 * QUEUES} AF_XDP sockets, 0 of them with zero copy", self.guest.run("cat /tmp/log"))
