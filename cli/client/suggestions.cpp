@@ -67,9 +67,7 @@ std::string render_suggestions(const Json &answer)
 		out += text("\nUnused rules:\n",
 			    render_rule_hits(answer["unused"], answer["unused_total"].number()));
 	if (std::ranges::any_of(answer["unused"].items(), [](const Json &rule) {
-		    return rule["action"].text() +
-				   (rule["enabled"].text() == Json(false).text() ? " (disabled)" : "") ==
-			   "deny";
+		    return rule["action"].text() == "deny" && rule["enabled"].text() != Json(false).text();
 	    }))
 		out += "An unused deny rule still protects: no client has tried what it denies.\n";
 	return has_rules ? out + "\nNothing was changed. --document prints the whole policy with these rules "
