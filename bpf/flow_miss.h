@@ -24,10 +24,28 @@ NW_STEP enum nw_verdict nw_may_begin(const struct nw_packet *packet)
 	return nw_is_spent(packet) ? NW_VERDICT_dropped_ttl : NW_VERDICT_handed_to_poller;
 }
 
+// The same for an allowed packet. Under match.asymmetric, the beginning may have taken another router.
+NW_STEP enum nw_verdict nw_may_begin_by_rule(const struct nw_passage *passage)
+{
+	const enum nw_verdict verdict = nw_may_begin(&passage->packet);
+	if (verdict != NW_VERDICT_dropped_no_flow ||
+	    !nw_has_option(passage->generation, passage->decision, NW_GATEWAY_ASYMMETRIC))
+		return verdict;
+	return nw_is_spent(&passage->packet) ? NW_VERDICT_dropped_ttl : NW_VERDICT_handed_to_poller;
+}
+
+// Returns whether an inside server answers a SYN that may have taken another router. The poller reports it.
+NW_STEP bool nw_may_be_asymmetric(const struct nw_passage *passage, enum nw_verdict verdict)
+{
+	return verdict == NW_VERDICT_dropped_no_flow && passage->packet.tcp_flags & NW_SEEN_SYN &&
+	       passage->packet.tcp_flags & NW_SEEN_ACK && passage->port->side != NW_SIDE_OUTSIDE &&
+	       nw_has_internal_rules(passage->generation);
+}
+
 NW_STEP bool nw_is_rejected(const struct nw_passage *passage, enum nw_verdict verdict)
 {
 	return nw_is_policy_denial(verdict) && nw_gateway_of(passage->generation, NW_GATEWAY_REJECTS) &&
-	       nw_rejects(passage->generation, passage->decision);
+	       nw_has_option(passage->generation, passage->decision, NW_GATEWAY_REJECTS);
 }
 
 // Returns whether a client continues a TCP connection that has no flow. Without a reset, it would wait until
@@ -136,7 +154,7 @@ NW_STEP enum nw_verdict nw_handle_miss(struct nw_passage *passage)
 			nw_report(passage, &packet->tuple, NW_EVENT_denied, verdict, 0);
 		return verdict;
 	}
-	verdict = nw_may_begin(packet);
+	verdict = nw_may_begin_by_rule(passage);
 	if (passage->inspection && verdict != NW_VERDICT_dropped_ttl &&
 	    nw_needs_proxy(&packet->tuple, passage->inspection)) {
 		if (verdict == NW_VERDICT_handed_to_poller)

@@ -4,6 +4,7 @@
 
 #include "tables.h"
 #include "inbound.h"
+#include "path/exempt.h"
 
 // Returns null unless the policy of this generation has all of `flags`.
 NW_STEP const struct nw_gateway_policy *nw_gateway_of(__u32 generation, __u32 flags)
@@ -19,10 +20,10 @@ NW_ENV_GLOBAL int nw_names_tunnels(__u32 generation)
 	return nw_gateway_of(generation, NW_GATEWAY_TUNNELS) != 0;
 }
 
-// Returns whether the sender of a packet that this decision denies gets a reset or an ICMP error.
-NW_ENV_GLOBAL int nw_rejects(__u32 generation, __u64 decision)
+// `option` is NW_GATEWAY_REJECTS for a decision that denies, and NW_GATEWAY_ASYMMETRIC for one that allows.
+NW_ENV_GLOBAL int nw_has_option(__u32 generation, __u64 decision, __u32 option)
 {
-	const struct nw_gateway_policy *gateway = nw_gateway_of(generation, NW_GATEWAY_REJECTS);
+	const struct nw_gateway_policy *gateway = nw_gateway_of(generation, option);
 	const struct nw_config *config = gateway ? nw_env_config() : 0;
 	if (!config || decision >= config->policy_decision_limit)
 		return false;
@@ -32,15 +33,27 @@ NW_ENV_GLOBAL int nw_rejects(__u32 generation, __u64 decision)
 	return node && node->word[decision / 64 % NW_NODE_WORDS] >> decision % 64 & 1;
 }
 
-// Behind SNAT, no inside IPv4 address is reachable directly.
+NW_ENV_GLOBAL int nw_has_internal_rules(__u32 generation)
+{
+	const struct nw_gateway_policy *gateway = nw_gateway_of(generation, 0);
+	return gateway && gateway->internal_count;
+}
+
+// Returns whether SNAT hides the inside addresses from this remote host.
+NW_ENV_GLOBAL int nw_sees_snat(const struct nw_address *remote)
+{
+	const struct nw_config *config = nw_env_config();
+	return !config || !remote ||
+	       (config->snat_mode != NW_SNAT_NONE && !nw_is_ipv6_address(remote) &&
+		!nw_is_exempt(config, remote));
+}
+
 NW_ENV_GLOBAL __u32 nw_lookup_inbound(struct nw_question *question, const struct nw_address *source,
 				      const struct nw_address *destination, __u32 generation)
 {
 	const struct nw_gateway_policy *gateway = nw_gateway_of(generation, NW_GATEWAY_INBOUND);
 	const struct nw_config *config = gateway ? nw_env_config() : 0;
-	if (!config || !question || !source || !destination ||
-	    (question->value[NW_FIELD_SOURCE_PORT] == NW_INBOUND_ROUTED &&
-	     config->snat_mode != NW_SNAT_NONE && !nw_is_ipv6_address(source)))
+	if (!config || !question || !source || !destination)
 		return 0;
 	question->value[NW_FIELD_SOURCE] = NW_HOST32(source->word_be[3]);
 	question->value[NW_FIELD_DESTINATION] = NW_HOST32(destination->word_be[3]);
@@ -54,7 +67,8 @@ NW_STEP __u32 nw_find_inbound_rule(const struct nw_address *source, const struct
 				   __u32 service, enum nw_inbound_kind kind, __u32 generation)
 {
 	struct nw_question question = {.value = {0, 0, service, kind}};
-	return nw_lookup_inbound(&question, source, destination, generation);
+	const __u32 rule = nw_lookup_inbound(&question, source, destination, generation);
+	return rule && kind == NW_INBOUND_ROUTED && nw_sees_snat(source) ? 0 : rule;
 }
 
 // Of ICMP, only an echo request can start a flow.

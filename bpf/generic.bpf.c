@@ -2,7 +2,7 @@
 // Runs the packet pipeline as a tc ingress program, which is generic mode.
 //
 // Unlike the kernel's generic XDP hook, tc sees a VLAN tag that the card has removed, and it can forward a
-// merged packet (GRO, virtio) and a packet whose checksum is left to hardware.
+// merged packet (GRO, virtio) and a packet whose checksum is left to hardware. All ports share one instance.
 #define NW_IS_TC 1
 
 #include "maps.h"
@@ -10,16 +10,11 @@
 #include "pipeline.h"
 #include "frame_ring.h"
 #include "capture.h"
+#include "generic_link.h"
 
 #include <linux/pkt_cls.h>
 
 const volatile __u32 nw_abi_version = NW_ABI_VERSION;
-const volatile __u32 nw_port_index; // which nw_config.port this instance serves
-
-enum {
-	NW_HEADERS_BYTES = 256, // The pipeline reads no further, also in an ICMP error with its quote.
-	NW_VLAN_ID_MASK = 0xfff,
-};
 
 // The checksum of a TCP or UDP packet, and the sum of the addresses that SNAT may change.
 struct nw_sums {
@@ -34,6 +29,14 @@ static __always_inline struct nw_cursor nw_readable(const struct __sk_buff *skb)
 	// NOLINTNEXTLINE(performance-no-int-to-ptr): the verifier turns these two fields into pointers.
 	struct nw_cursor cursor = {(void *)(long)skb->data, (void *)(long)skb->data_end};
 	return cursor;
+}
+
+// nw_prepare_frame has made the headers contiguous, so this needs no helper.
+static __always_inline struct nw_wire_half *nw_checksum_at(const struct __sk_buff *skb, __u64 offset)
+{
+	struct nw_cursor cursor = nw_readable(skb);
+	cursor.position += offset % NW_HEADERS_BYTES;
+	return nw_take_as(nw_wire_half, &cursor);
 }
 
 // The result is valid for a packet that the pipeline forwards, which has no options or extension headers.
@@ -61,8 +64,11 @@ NW_ENV_GLOBAL int nw_read_sums(struct __sk_buff *skb, struct nw_sums *sums)
 	} else {
 		return 0;
 	}
-	if (!bpf_skb_load_bytes(skb, offset, &sums->checksum_be, sizeof(sums->checksum_be)))
+	const struct nw_wire_half *checksum = nw_checksum_at(skb, offset);
+	if (checksum) {
+		sums->checksum_be = checksum->be;
 		sums->offset = offset;
+	}
 	return 0;
 }
 
@@ -80,23 +86,13 @@ NW_ENV_GLOBAL int nw_redo_checksum(struct __sk_buff *skb, const struct nw_sums *
 	__u16 pseudo_change = nw_fold(nw_changed16(before->addresses, after.addresses));
 	__u16 other_change =
 		nw_fold(nw_changed16(after.checksum_be, before->checksum_be) + (__u16)~pseudo_change);
-	return !bpf_skb_store_bytes(skb, before->offset, &before->checksum_be, sizeof(__be16), 0) &&
-	       !bpf_l4_csum_replace(skb, before->offset, 0, pseudo_change,
+	struct nw_wire_half *checksum = nw_checksum_at(skb, before->offset);
+	if (!checksum)
+		return false;
+	checksum->be = before->checksum_be;
+	return !bpf_l4_csum_replace(skb, before->offset, 0, pseudo_change,
 				    before->flags | BPF_F_PSEUDO_HDR) &&
 	       !bpf_l4_csum_replace(skb, before->offset, 0, other_change, before->flags);
-}
-
-// Removes a priority tag (VLAN 0), whose frame belongs to the untagged network (IEEE 802.1Q), and makes the
-// headers contiguous. Returns NW_UNDECIDED when the pipeline can run.
-NW_ENV_GLOBAL int nw_prepare_frame(struct __sk_buff *skb)
-{
-	if (skb->vlan_present &&
-	    (skb->vlan_tci & NW_VLAN_ID_MASK || bpf_skb_vlan_pop(skb) || skb->vlan_present))
-		return NW_VERDICT_dropped_vlan;
-	__u32 wanted_bytes = skb->len < NW_HEADERS_BYTES ? skb->len : NW_HEADERS_BYTES;
-	if (skb->data_end - (__u64)skb->data < wanted_bytes && bpf_skb_pull_data(skb, wanted_bytes))
-		return NW_VERDICT_dropped_malformed;
-	return NW_UNDECIDED;
 }
 
 // Does what the verdict says and counts it. Returns the action for tc.
@@ -115,7 +111,7 @@ NW_ENV_GLOBAL int nw_finish(struct __sk_buff *skb, __u32 verdict, __u32 egress_p
 			action = (int)bpf_redirect(ifindex, 0);
 	} else if (verdict == NW_VERDICT_handed_to_poller) {
 		action = TC_ACT_STOLEN;
-		if (!nw_copy_to_poller(skb, handoff, skb->len, skb->gso_size, nw_port_index))
+		if (!nw_copy_to_poller(skb, handoff, skb->len, skb->gso_size, nw_ingress_port(skb)))
 			verdict = NW_VERDICT_dropped_poller_busy;
 	} else if (verdict == NW_VERDICT_passed_to_kernel || verdict == NW_VERDICT_passed_to_proxy) {
 		action = TC_ACT_UNSPEC; // Other filters of the port still apply.
@@ -128,8 +124,11 @@ NW_ENV_GLOBAL int nw_finish(struct __sk_buff *skb, __u32 verdict, __u32 egress_p
 SEC("tc")
 int nw_generic(struct __sk_buff *skb)
 {
-	enum nw_verdict verdict = nw_prepare_frame(skb);
-	nw_capture_begin(skb, nw_port_index);
+	const __u32 prepared = nw_prepare_frame(skb);
+	enum nw_verdict verdict = prepared >> NW_PREPARED_SHIFT;
+	if (verdict == NW_VERDICT_passed_to_kernel) // The port of its VLAN counts and captures it.
+		return TC_ACT_UNSPEC;
+	nw_capture_begin(skb, prepared % NW_PORT_LIMIT);
 	if (verdict != NW_UNDECIDED) {
 		nw_env_count(verdict, skb->len);
 		nw_capture_verdict(verdict, 0);
@@ -143,7 +142,7 @@ int nw_generic(struct __sk_buff *skb)
 	struct nw_passage passage;
 	passage.context = skb;
 	passage.segment_bytes = skb->gso_size;
-	verdict = nw_run_pipeline(frame, nw_port_index, false, 0, &passage);
+	verdict = nw_run_pipeline(frame, prepared % NW_PORT_LIMIT, false, 0, &passage);
 	struct nw_handoff handoff = nw_handoff_of(&passage);
 	const int action = nw_finish(skb, verdict, passage.egress_port, &sums, &handoff);
 	nw_capture_end(skb, &passage);

@@ -49,7 +49,7 @@ struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE);
 	 __type(key, __u32); __type(value, __u64); } flow_tags SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __uint(max_entries, NW_NEXT_HOP_LIMIT);
 	 __type(key, __u32); __type(value, struct nw_next_hop); } next_hops SEC(".maps");
-struct { __uint(type, BPF_MAP_TYPE_DEVMAP); __uint(max_entries, NW_PORT_LIMIT);
+struct { __uint(type, BPF_MAP_TYPE_DEVMAP); __uint(max_entries, NW_NATIVE_PORT_LIMIT);
 	 __type(key, __u32); __type(value, struct bpf_devmap_val); } tx_ports SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_PERCPU_ARRAY); __uint(max_entries, NW_VERDICT_ROOM);
 	 __type(key, __u32); __type(value, struct nw_verdict_count); } verdicts SEC(".maps");

@@ -88,12 +88,23 @@ NW_ENV_GLOBAL int nw_is_own_ipv6(const struct nw_tuple *tuple)
 	return false;
 }
 
-NW_STEP bool nw_is_own_ipv4(const struct nw_config *config, __be32 address_be)
+NW_ENV_GLOBAL int nw_is_further_own_ipv4(__be32 address_be)
 {
-	for (int i = 0; i < NW_OWN_ADDRESS_LIMIT && i < config->own_address_count; i++)
-		if (config->own_address_be[i] == address_be)
+	const struct nw_config *config = nw_env_config();
+	for (int i = 0; config && i < NW_MORE_OWN_ADDRESSES &&
+			i + NW_FIRST_OWN_ADDRESSES < nw_load(&config->own_address_count);
+	     i++)
+		if (config->more_own_address_be[i] == address_be)
 			return true;
 	return false;
+}
+
+NW_STEP bool nw_is_own_ipv4(const struct nw_config *config, __be32 address_be)
+{
+	for (int i = 0; i < NW_FIRST_OWN_ADDRESSES && i < config->own_address_count; i++)
+		if (config->own_address_be[i] == address_be)
+			return true;
+	return config->own_address_count > NW_FIRST_OWN_ADDRESSES && nw_is_further_own_ipv4(address_be);
 }
 
 // Whether the destination is an address of this host, in either family.

@@ -122,7 +122,7 @@ NW_STEP enum nw_verdict nw_run_pipeline(struct nw_cursor frame, __u32 ingress, b
 		if (nw_is_icmp_error(&passage->packet) && nw_quotes_flow(passage))
 			return nw_punt(passage, NW_VERDICT_dropped_poller_busy);
 		verdict = nw_handle_miss(passage);
-		if (nw_is_refused(passage, verdict) &&
+		if ((nw_is_refused(passage, verdict) || nw_may_be_asymmetric(passage, verdict)) &&
 		    nw_admit(passage, &passage->packet.tuple, NW_BUCKET_REJECTS))
 			return NW_VERDICT_handed_to_poller;
 		if (verdict == NW_VERDICT_dropped_no_proxy) // The poller would open a flow for the decision.

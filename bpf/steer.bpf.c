@@ -5,6 +5,7 @@
 #include "abi/held_syn.h"
 #include "maps.h"
 #include "own.h"
+#include "ports.h"
 
 enum { NW_FAMILY_IPV6 = 10 }; // AF_INET6
 enum { NW_LOOPBACK_NETWORK = 127 };
@@ -14,19 +15,11 @@ struct { __uint(type, BPF_MAP_TYPE_SOCKMAP); __uint(max_entries, NW_LISTENER_SLO
 	 __type(key, __u32); __type(value, __u64); } proxy_listeners SEC(".maps");
 // clang-format on
 
-NW_ENV_GLOBAL int nw_is_data_port(__u32 ifindex)
-{
-	const struct nw_config *config = nw_env_config();
-	for (int i = 0; config && i < NW_PORT_LIMIT; i++)
-		if (ifindex && config->port[i].ifindex == ifindex)
-			return true;
-	return false;
-}
-
 NW_ENV_GLOBAL int nw_is_dns_listener(const struct nw_address *address, __u32 port)
 {
 	const struct nw_proxy_config *proxy = nw_env_proxy();
-	for (int i = 0; proxy && address && port && i < NW_DNS_LISTENER_LIMIT; i++)
+	for (int i = 0; proxy && address && port && i < NW_DNS_LISTENER_LIMIT && proxy->dns_listener[i].port;
+	     i++)
 		if (proxy->dns_listener[i].port == port &&
 		    nw_same_address(&proxy->dns_listener[i].address, address))
 			return true;
@@ -66,7 +59,7 @@ SEC("sk_lookup")
 int nw_steer(struct bpf_sk_lookup *ctx)
 {
 	if (ctx->protocol != NW_PROTOCOL_TCP ||
-	    !(nw_is_data_port(ctx->ingress_ifindex) || nw_is_released_syn(ctx)))
+	    !(nw_search_port(ctx->ingress_ifindex) < NW_PORT_LIMIT || nw_is_released_syn(ctx)))
 		return SK_PASS;
 	__u32 is_ipv6 = ctx->family == NW_FAMILY_IPV6;
 	// Both addresses are read, or the compiler would select a pointer into ctx, which the verifier

@@ -31,10 +31,11 @@ struct nw_filter {
 };
 
 struct nw_capture_settings {
-	__u64 verdicts;   // one bit for each
+	__u64 verdicts; // one bit for each
+	__u64 ports;    // one bit for each; 0: every packet once, with its inside addresses
+	__u64 outside_ports;
 	__u32 snap_bytes; // the most that is copied of a frame
-	__u16 ports;      // one bit for each; 0: every packet once, with its inside addresses
-	__u16 outside_ports;
+	__u32 zero;
 	struct nw_filter flow;       // must match the packet before or after NAT
 	struct nw_filter expression; // must match the view that is written
 };

@@ -10,9 +10,14 @@
 #include <linux/types.h>
 
 enum {
-	NW_PORT_LIMIT = 8,         // data ports of one appliance
-	NW_OWN_ADDRESS_LIMIT = 16, // IPv4 addresses on the data ports, SNAT addresses included
-	NW_EXTERNAL_LIMIT = 8,     // SNAT addresses
+	NW_PORT_LIMIT = 64,       // data ports of one appliance
+	NW_NATIVE_PORT_LIMIT = 8, // More ports need generic mode.
+	NW_PORT_HINTS = 256,
+	NW_OWN_ADDRESS_LIMIT = 192, // IPv4 addresses on the data ports, SNAT addresses included
+	NW_FIRST_OWN_ADDRESSES = 16,
+	NW_MORE_OWN_ADDRESSES = 176,
+	NW_EXEMPT_LIMIT = 64,  // networks without NAT
+	NW_EXTERNAL_LIMIT = 8, // SNAT addresses
 	NW_HOST_SERVICE_LIMIT = 16,
 	NW_NEXT_HOP_LIMIT = 65536,
 	// Ports from which this host itself speaks (net.ipv4.ip_local_port_range) and SNAT never does, so
@@ -37,6 +42,7 @@ enum nw_side {
 enum nw_port_flag {
 	NW_PORT_GENERIC = 1 << 0,   // the port has the tc program, and the poller binds no AF_XDP socket
 	NW_PORT_ZERO_COPY = 1 << 1, // the poller's AF_XDP sockets may use zero copy
+	NW_PORT_LAYER3 = 1 << 2,    // no Ethernet header and no neighbours; the MAC is zero
 };
 
 struct nw_port {
@@ -48,7 +54,8 @@ struct nw_port {
 	__u8 flags;         // enum nw_port_flag
 	__u8 native_failed; // 1: native mode failed with this ifindex and MTU, so a restart does not try it
 	__u8 mac[6];
-	__u8 zero2[2];
+	__u8 foreign_externals; // Bit i: nw_config.external[i] belongs to another uplink.
+	__u8 zero2;
 };
 static_assert(sizeof(struct nw_port) == 20, "pinned layout");
 
@@ -77,6 +84,13 @@ struct nw_timeouts {
 	__u32 zero;
 };
 
+struct nw_ipv4_network {
+	__be32 address_be, mask_be;
+};
+
+// Identifies a VLAN by the index of the port that carries it.
+#define NW_TRUNK_TAG(parent, vlan_id) ((__u32)(parent) << 16 | (vlan_id))
+
 struct nw_config {
 	__u32 abi_version;    // first in every version: others read it
 	__u32 flow_line_mask; // lines in the table - 1; a power of two, which the poller doubles
@@ -98,11 +112,19 @@ struct nw_config {
 	__u8 flow_bits_made;
 	__u8 flows_move; // 1: a line may still lie where half the mask put it
 	struct nw_timeouts timeouts;
-	__be32 own_address_be[NW_OWN_ADDRESS_LIMIT];
+	__be32 own_address_be[NW_FIRST_OWN_ADDRESSES];
 	struct nw_address external[NW_EXTERNAL_LIMIT];
 	struct nw_host_service host_service[NW_HOST_SERVICE_LIMIT];
-	struct nw_port port[NW_PORT_LIMIT];
+	struct nw_port port[NW_PORT_LIMIT]; // Version 1 ends after eight.
+	__u8 port_hint[NW_PORT_HINTS];      // by ifindex modulo their number: the port that probably has it
+	__u32 trunk_tag[NW_PORT_LIMIT];     // NW_TRUNK_TAG of a VLAN whose parent is a data port, or 0
+	__be32 more_own_address_be[NW_MORE_OWN_ADDRESSES];
+	__u32 exempt_count;
+	__u32 zero;
+	struct nw_ipv4_network exempt[NW_EXEMPT_LIMIT];
 };
+static_assert(NW_FIRST_OWN_ADDRESSES + NW_MORE_OWN_ADDRESSES == NW_OWN_ADDRESS_LIMIT,
+	      "two parts of one list");
 static_assert(sizeof(struct nw_config) % 8 == 0, "no tail padding");
 
 // Index 0 is never valid. Read under `sequence` as flow lines are (odd: being written).

@@ -21,7 +21,8 @@ enum nw_gateway_flag {
 	NW_GATEWAY_REJECTS = 1 << 0, // `reject_node` is valid.
 	NW_GATEWAY_TUNNELS =
 		1 << 1, // A rule names ESP or GRE, and no other entry of the classifier allows them.
-	NW_GATEWAY_INBOUND = 1 << 2, // The inbound diagram is valid.
+	NW_GATEWAY_INBOUND = 1 << 2,    // The inbound diagram is valid.
+	NW_GATEWAY_ASYMMETRIC = 1 << 3, // A rule has match.asymmetric, and `reject_node` is valid.
 };
 
 // The inbound diagram finds one of these in NW_FIELD_SOURCE_PORT, because inbound rules have no source ports.
@@ -56,7 +57,8 @@ struct nw_nat_range {
 struct nw_gateway_policy {
 	__u32 generation;
 	__u32 flags; // enum nw_gateway_flag
-	// The first node of a bitmap. Bit i % 64 of 64-bit word i / 64 is set if decision i rejects.
+	// The first node of a bitmap. Bit i % 64 of 64-bit word i / 64 is set if decision i rejects, or
+	// allows with match.asymmetric.
 	__u32 reject_node;
 	// The inbound diagram is a plain one, without sets or aliases. Its references and ranges count nodes
 	// from `inbound_node`. A decision reference holds the index of the allowing rule plus 1, or 0.

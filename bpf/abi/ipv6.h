@@ -7,7 +7,7 @@
 
 #include "flow.h"
 
-enum { NW_OWN_IPV6_LIMIT = 64 }; // addresses on the data ports, link-local and temporary ones included
+enum { NW_OWN_IPV6_LIMIT = 256 }; // addresses on the data ports, link-local and temporary ones included
 
 struct nw_ipv6_config {
 	__u32 is_enabled; // a program that is loaded while this is 0 has no code for IPv6

@@ -8,7 +8,7 @@
 
 enum {
 	NW_HTTP_PORT_LIMIT = 16,
-	NW_DNS_LISTENER_LIMIT = 32,
+	NW_DNS_LISTENER_LIMIT = 256,
 };
 
 struct nw_dns_listener {
@@ -25,7 +25,7 @@ struct nw_proxy_config {
 	// The policy passes queries to these also where they are not on a data port.
 	struct nw_dns_listener dns_listener[NW_DNS_LISTENER_LIMIT];
 };
-static_assert(sizeof(struct nw_proxy_config) == 808, "pinned layout");
+static_assert(sizeof(struct nw_proxy_config) == 6184, "pinned layout");
 
 // The keys of the sockmap `proxy_listeners` for IPv4. Those for IPv6 are one higher. A closed socket leaves
 // the map automatically.

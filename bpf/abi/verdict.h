@@ -53,7 +53,8 @@
 	X(held_for_tls,            slow,     "the poller holds the packet until a TLS rule or the Host check has decided")      \
 	X(dropped_no_proxy,        drop,     "a TLS or HTTP rule applies, and the proxy or its CA is not available")            \
 	X(dropped_uninspectable,   drop,     "a rule needs the content of the connection, which could not be read or verified") \
-	X(dropped_over_limit,      drop,     "the new flow exceeds a limit in dataplane.admission")
+	X(dropped_over_limit,      drop,     "the new flow exceeds a limit in dataplane.admission")                       \
+	X(dropped_asymmetric,      drop,     "an internal reply whose SYN took another router: its rule needs match.asymmetric")
 // clang-format on
 
 // Elements of the maps that count by verdict: room for more verdicts without maps of another shape.

@@ -3,7 +3,7 @@
 // path.
 //
 // Raise it with every change of a layout or a meaning. A loader that meets pinned maps of another version
-// replaces them; it never reinterprets.
+// replaces them. The maps of version 1 are converted: version 2 only appends to them.
 #pragma once
 
-#define NW_ABI_VERSION 1
+#define NW_ABI_VERSION 2

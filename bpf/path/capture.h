@@ -13,7 +13,7 @@ struct nw_capture_scratch {
 	struct nw_filter_state filter;
 };
 
-NW_STEP bool nw_has_port(__u32 ports, __u8 port)
+NW_STEP bool nw_has_port(__u64 ports, __u8 port)
 {
 	return port < NW_PORT_LIMIT && ports >> port & 1;
 }

@@ -168,6 +168,8 @@ std::string match_words(const Json &match)
 						     {"icmp_codes", "code "},
 						     {"dns_hostname", "to names like "}}};
 	std::string out = match["internal"].truth() ? "internal" : "";
+	if (match["asymmetric"].truth())
+		out += ", asymmetric";
 	for (const Selector &selector : selectors)
 		if (const Json &value = match[selector.key]; !value.is_null())
 			out += text(out.empty() ? "" : ", ", selector.words, value_words(value));

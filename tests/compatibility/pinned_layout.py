@@ -1,4 +1,4 @@
-"""Derives the layout of the pinned BPF maps from the C headers. A later release must read the same layout."""
+"""Derives the layout of the pinned BPF maps from the C headers. A later release must read the same layout, or convert it."""
 import re
 from collections.abc import Iterator
 
@@ -8,6 +8,9 @@ MAP = re.compile(r"struct \{ __uint\(type, BPF_MAP_TYPE_(\w+)\);(?:(?!SEC).)*?"
                  r"(?:__type\(key, (?:struct )?(\w+)\); __type\(value, (?:struct )?(\w+)\); )?\} (\w+) SEC", re.DOTALL)
 STRUCT = re.compile(r"^struct (nw_\w+) \{\n(.*?)^\}(?: __attribute__\(\((?:aligned\((\d+)\)|may_alias)\)\))?;", re.DOTALL | re.MULTILINE)
 MEMBER = re.compile(r"^\t(?:struct )?(\w+) ([\w, ]+)(?:\[(\w+)\])?;", re.MULTILINE)
+# The lengths of arrays in version 1, and its last member of nw_config. neuwerkd converts its maps by appending zeros.
+VERSION_1 = {"NW_PORT_LIMIT": 8, "NW_OWN_IPV6_LIMIT": 64, "NW_DNS_LISTENER_LIMIT": 32}
+LAST_OF_CONFIG_1 = ("nw_port", "port", "NW_PORT_LIMIT")
 
 
 def members_of(body: str) -> list[tuple[str, str, str]]:
@@ -53,7 +56,15 @@ def pinned_maps(texts: dict[str, str]) -> Iterator[str]:
     layouts = Layouts("\n".join(text for path, text in texts.items() if path.startswith("bpf/")))
     page = texts["docs/reference/pinned-maps.md"]
     yield from re.findall(r"`(\w+_<interface>)`", page)  # one for each port
-    for kind, key, value, name in MAP.findall(texts["bpf/maps.h"]):
+    yield from maps_of(texts["bpf/maps.h"], page, layouts)
+    layouts.numbers.update(VERSION_1)
+    members = layouts.structs["nw_config"][0]
+    del members[members.index(LAST_OF_CONFIG_1) + 1:]
+    yield from maps_of(texts["bpf/maps.h"], page, layouts)
+
+
+def maps_of(definitions: str, page: str, layouts: Layouts) -> Iterator[str]:
+    for kind, key, value, name in MAP.findall(definitions):
         if f"`{name}`" not in page and name != "xsks_map":
             continue
         yield f"{name} {kind}" + (f" key {layouts.size(key)[0]} value {layouts.size(value)[0]}" if key else "")

@@ -170,20 +170,20 @@ class PortSettings(unittest.TestCase):
 
     def test_config_check_and_the_start_name_every_problem_of_every_port(self):
         appliance = self.prepare("problems", "native", """
-            ip -n $gate link add br0 type bridge; ip -n $gate tuntap add tun0 mode tun; ip -n $gate link add taken type veth
+            ip -n $gate link add br0 type bridge; ip -n $gate link add taken type veth
             nw_enable_transmit $gate:taken; tc -n $gate qdisc add dev inside ingress
             tc -n $gate filter add dev inside parent ffff: protocol ip prio 1 u32 match u32 0 0""")
 
         def run(ports, *words):
             appliance.config["dataplane"]["ports"] = [*ports_in("native"), *ports]
             return appliance.gate.run(BINARIES / "neuwerkd", "--config", appliance.write_config(), *words, timeout=60)
-        bridge, tunnel, taken, absent = ({"interface": name, "side": "inside"} for name in ("br0", "tun0", "taken", "eth9"))
+        bridge, loopback, taken, absent = ({"interface": name, "side": "inside"} for name in ("br0", "lo", "taken", "eth9"))
         for words in (["config", "check"], []):
-            done = run([bridge, taken, tunnel], *words)
+            done = run([bridge, taken, loopback], *words)
             self.assertEqual(done.returncode, 78 if words else 1)
             self.assertIn("interface inside: generic mode needs priority 1", done.stderr)
             self.assertIn("interface taken: another XDP program is attached", done.stderr)
-            self.assertIn("interface tun0: a data port must be an Ethernet interface", done.stderr)
+            self.assertIn("interface lo: a data port must be an Ethernet, WireGuard, tun or PPP interface", done.stderr)
             self.assertEqual((appliance.modes(), appliance.pins()), ({"taken": "native"}, []))
         self.shell("tc -n $gate qdisc delete dev inside ingress")
         done = run([bridge, absent], "config", "check")

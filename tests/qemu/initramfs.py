@@ -13,6 +13,7 @@ from lab.appliance import BINARIES
 KERNELS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "neuwerk" / "kernels"
 MODULES = ["virtio_pci", "virtio_net", "virtio-rng", "8021q", "bonding", "sch_ingress", "cls_bpf"]
 NAT_MODULES = ["vmxnet3", "e1000e", "crc32c_generic", "nft_chain_nat", "nft_masq"]  # and the other cards; a kernel may lack some
+TOOL_MODULES = {"pppd": ["pppoe", "veth"], "wg": ["wireguard"]}
 TOOLS = ["dash", "ip", "ethtool", "bpftool", "xdp-filter", "xdp-loader"]
 OURS = ["neuwerkd", "neuwerk-dataplane", "neuwerk-proxy", "neuwerkctl"]
 XDP_OBJECTS = Path("/usr/lib/x86_64-linux-gnu/bpf")  # of libxdp and xdp-filter
@@ -23,7 +24,7 @@ def output_of(*words: object) -> str:
 
 
 def kernel_of(name: str) -> Path | None:
-    """`stock`, `newer` or `image`, as scripts/install-deps has unpacked them."""
+    """`stock`, `newer`, `full` or `image`, as scripts/install-deps has unpacked them."""
     return next((KERNELS / name / "boot").glob("vmlinuz-*"), None)
 
 
@@ -63,6 +64,9 @@ def initramfs_for(kernel: Path, with_nat: bool, more_tools: tuple[str, ...] = ()
     shutil.copytree(XDP_OBJECTS, root / XDP_OBJECTS.relative_to("/"))
     for name in ("neuwerk.bpf.o", "generic.bpf.o", "xdp_capture.bpf.o", "tc_capture.bpf.o"):
         put(root, BINARIES.parent / "bpf" / name, name)
-    put_modules(root, kernel, MODULES + [name for name in NAT_MODULES if with_nat and any(kernel.parents[1].rglob(f"{name}.ko*"))])
+    if "pppd" in more_tools:
+        shutil.copytree("/usr/lib/pppd", root / "usr/lib/pppd")
+    modules = MODULES + [name for tool in more_tools for name in TOOL_MODULES.get(tool, ())]
+    put_modules(root, kernel, modules + [name for name in NAT_MODULES if with_nat and any(kernel.parents[1].rglob(f"{name}.ko*"))])
     subprocess.run("find . | cpio --quiet -o -H newc >../initramfs", shell=True, cwd=root, check=True)
     return folder / "initramfs"

@@ -58,6 +58,7 @@ add_library(nw_appliance_simulator STATIC
 	${control}/prepared_policy.cpp
 	${control}/revision_writer.cpp
 	${control}/rule_editor.cpp
+	${control}/rule_obstacles.cpp
 	${controller}/config/config_dataplane.cpp
 	${controller}/config/config_nat.cpp
 	${controller}/config/config_host_services.cpp
@@ -66,6 +67,7 @@ add_library(nw_appliance_simulator STATIC
 	${controller}/config/config_toml.cpp
 	${controller}/host/address_conflicts.cpp
 	${controller}/host/data_port_state.cpp
+	${controller}/host/uplinks.cpp
 	appliance.cpp
 	appliances.cpp
 	policy_ledger.cpp

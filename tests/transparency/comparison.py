@@ -26,7 +26,8 @@ class Comparison(ServiceTest):
         self.upstream.zone[NAME] = [record(NAME, kind, socket.inet_pton(code, address_of(role, family)), 3600) for role in ROLES
                                     for kind, code, family in ((A, socket.AF_INET, 4), (AAAA, socket.AF_INET6, 6))]
         for host, port in ((self.client, "eth0"), (self.appliance.internet, "eth0"), (self.appliance.gate, "inside"), (self.appliance.gate, "outside")):
-            host.run("ethtool", "-K", port, "tx", "on", check=True)  # the default of a veth
+            if "link/ether" in host.run("ip", "link", "show", port).stdout:
+                host.run("ethtool", "-K", port, "tx", "on", check=True)  # the default of a veth
 
     def observe(self, name, family, port):
         self.servers.observations = queue.Queue()

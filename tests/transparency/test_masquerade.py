@@ -6,6 +6,7 @@ from comparison import Comparison
 from lab.appliance import PORTS, main, measured, rule
 from lab.dns_proxy import AAAA, A
 from lab.service import HTTP, HTTPS, NAME, document, tls_rule
+from lab.tunnel import TunnelAppliance
 from scenarios import SCENARIOS
 
 SAMPLE_COUNT = 10  # of the cases, in the first tier
@@ -66,6 +67,11 @@ class Generic(Comparison):
 class Native(Generic):
     name = "like-native"
     dataplane = {"flow_lines": 1 << 16, "ports": [port | {"mode": "native"} for port in PORTS["two-arm"]]}
+
+
+class Tun(Generic):
+    name = "like-tun"
+    appliance_class = TunnelAppliance
 
 
 if __name__ == "__main__":

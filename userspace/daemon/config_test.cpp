@@ -78,7 +78,7 @@ const Wrong wrong[] = {
 	{ports + " - {interface: a, side: both, mode: fast}",
 	 "dataplane.ports[0].mode: 'fast' is not auto, native or generic (line 4)"},
 	{ports + " - {interface: a, side: both, mtu: 9}",
-	 "dataplane.ports[0].mtu: unknown key; valid keys: interface, side, mode, zero_copy (line 4)"},
+	 "dataplane.ports[0].mtu: unknown key; valid keys: interface, side, mode, zero_copy, snat (line 4)"},
 	{ports + " - {interface: a, side: inside}\n - {interface: a, side: outside}",
 	 "dataplane.ports[1].interface: 'a' is already listed as a port (line 5)"},
 	{ports + " - {interface: a, side: inside}",
@@ -434,7 +434,7 @@ TEST_CASE("a list beyond its limit and a path beyond the socket's are refused")
 		ports += text("{interface: p", i, ", side: both},");
 	const auto many = parse_config(head + "dataplane: {ports: [" + ports + "]}");
 	REQUIRE_FALSE(many);
-	CHECK(many.error().what == "dataplane.ports: holds 9 entries; the limit is 8 (line 2)");
+	CHECK(many.error().what == "dataplane.ports: holds 65 entries; the limit is 64 (line 2)");
 
 	const auto deep = parse_config(one_arm + "paths: {run: /" + std::string(100, 'r') + "}");
 	REQUIRE_FALSE(deep);

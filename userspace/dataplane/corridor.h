@@ -91,6 +91,9 @@ struct Settings {
 	std::uint32_t miss_burst = 1'024;          // an XSK ring holds 2048 frames
 	std::uint32_t events_per_second = 1'000;   // per CPU
 	nw_nat_config nat{};
+	std::array<std::uint8_t, NW_PORT_LIMIT>
+		foreign_externals{};      // as in nw_port, by position in `external`
+	std::vector<Network> exempt = {}; // at most NW_EXEMPT_LIMIT
 };
 
 using VerdictCounts = std::array<nw_verdict_count, NW_VERDICT_COUNT>;
@@ -108,6 +111,7 @@ struct PortsState {
 	std::string fault;       // what is wrong and cannot be fixed; empty: nothing
 	bool is_generic = false; // the mode of all ports
 	std::string mode_reason = {};
+	bool lacks_only_interfaces = false; // `fault` names nothing else
 };
 
 // Of an address, the longest network that holds it decides.

@@ -101,7 +101,8 @@ Result<CompiledPolicy::Tables> tables_of(const model::Policy &policy, const Surr
 	const auto gateway = gateway_of(policy, surroundings, budget);
 	if (!gateway)
 		return tl::unexpected(gateway.error());
-	const std::uint32_t reserved = node_count_of(**gateway, has_rejects(policy) ? budget.decisions : 0);
+	const std::uint32_t reserved = node_count_of(
+		**gateway, has_rejects(policy) || !(*gateway)->asymmetric.empty() ? budget.decisions : 0);
 	if (reserved > budget.nodes)
 		return fail(ErrorKind::resource_exhausted,
 			    text("the policy does not fit: its inbound rules and rejects need more than ",

@@ -56,6 +56,7 @@ struct Gateway {
 	std::vector<std::string> nat_groups;
 	std::vector<nw_nat_range> nat_ranges;
 	bool has_tunnels = false, has_internal_rules = false;
+	std::vector<model::Decider> asymmetric = {}; // the rules that allow with match.asymmetric, ascending
 };
 [[nodiscard]] Result<std::shared_ptr<const Gateway>>
 gateway_of(const model::Policy &policy, const Surroundings &surroundings, Budget budget);

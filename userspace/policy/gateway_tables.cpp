@@ -27,14 +27,29 @@ nw_policy_node reject_bits(const CompiledPolicy &policy, std::span<const nw_deci
 {
 	std::array<std::uint64_t, NW_NODE_WORDS> words{};
 	for (std::size_t i = 0; i < decisions.size() && i < NW_REJECT_BITS_PER_NODE; i++)
-		if (policy.rejects(decisions[i]))
+		if (policy.rejects(decisions[i]) ||
+		    std::ranges::binary_search(policy.tables().gateway->asymmetric,
+					       model::Decider::of(decisions[i])))
 			words[i / 64] |= std::uint64_t{1} << i % 64;
 	return std::bit_cast<nw_policy_node>(words);
 }
 
 std::size_t reject_bit_count(const CompiledPolicy &policy)
 {
-	return policy.tables().has_rejects ? policy.decisions().size() : 0;
+	return policy.tables().has_rejects || !policy.tables().gateway->asymmetric.empty()
+		       ? policy.decisions().size()
+		       : 0;
+}
+
+std::vector<model::Decider> asymmetric_rules(const model::Policy &policy)
+{
+	std::vector<model::Decider> found;
+	for (std::size_t g = 0; g < policy.source_groups.size(); g++)
+		for (std::uint32_t r = 0; r < policy.source_groups[g].rules.size(); r++)
+			if (const model::Rule &rule = policy.source_groups[g].rules[r];
+			    is_asymmetric(rule) && rule.action == model::Action::allow)
+				found.push_back({model::group_number_at(g), r});
+	return found;
 }
 
 } // namespace
@@ -51,7 +66,8 @@ Result<std::shared_ptr<const Gateway>> gateway_of(const model::Policy &policy,
 			.nat_groups = surroundings.nat_groups,
 			.nat_ranges = std::move(*ranges),
 			.has_tunnels = has_rule(policy, model::names_tunnel),
-			.has_internal_rules = has_rule(policy, model::is_internal)};
+			.has_internal_rules = has_rule(policy, model::is_internal),
+			.asymmetric = asymmetric_rules(policy)};
 	if (gateway.has_internal_rules && gateway.internal.size() > NW_INTERNAL_NETWORK_LIMIT)
 		return fail(ErrorKind::resource_exhausted,
 			    text("match.internal: this node has ", gateway.internal.size(),
@@ -95,11 +111,13 @@ void CompiledPolicy::write_gateway(nw_gateway_policy &gateway) const
 	const Gateway &compiled = *tables_->gateway;
 	if (compiled.has_tunnels)
 		gateway.flags |= NW_GATEWAY_TUNNELS;
-	if (tables_->has_rejects) {
+	if (tables_->has_rejects)
 		gateway.flags |= NW_GATEWAY_REJECTS;
+	if (!compiled.asymmetric.empty())
+		gateway.flags |= NW_GATEWAY_ASYMMETRIC;
+	if (reject_bit_count(*this) != 0)
 		gateway.reject_node =
 			static_cast<std::uint32_t>(nodes().size() + compiled.inbound.nodes.size());
-	}
 	if (!compiled.inbound.nodes.empty()) {
 		gateway.flags |= NW_GATEWAY_INBOUND;
 		gateway.inbound_node = static_cast<std::uint32_t>(nodes().size());

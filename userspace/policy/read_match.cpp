@@ -101,6 +101,9 @@ void check_combinations(Reading &reading, Object &object, const model::Match &ma
 	if (match.is_internal && (has_names(match) || match.tls))
 		reading.fail("E_INTERNAL", object.path("internal"),
 			     "a rule for internal traffic cannot have hosts, dns_hostname or tls");
+	if (match.is_asymmetric && !match.is_internal)
+		reading.fail("E_INTERNAL", object.path("asymmetric"),
+			     "only a rule with internal: true can be asymmetric");
 	if (match.sets && match.dns_hostname)
 		reading.fail("E_SET", object.path("dns_hostname"),
 			     "a rule with sets cannot have dns_hostname: use hosts");
@@ -225,6 +228,7 @@ model::Match read_match(Reading &reading, const Node &node, const Path &path)
 	Object object(reading, node, path, Kind::match);
 	model::Match match;
 	match.is_internal = read_flag(reading, object, "internal");
+	match.is_asymmetric = read_flag(reading, object, "asymmetric");
 	read_prefixes(reading, object, "dst_cidrs", match.destinations);
 	read_addresses(reading, object, "dst_ips", match.destinations);
 	match.dns_hostname = read_hostname(reading, object);

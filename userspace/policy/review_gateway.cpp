@@ -21,6 +21,31 @@ void review_protocol(Reading &reading, const Path &object, std::uint8_t protocol
 				  " is always dropped: Neuwerk forwards only TCP, UDP, ICMP, ESP and GRE"));
 }
 
+constexpr struct {
+	std::uint8_t protocol;
+	std::uint16_t port;
+	const char *name, *remedy;
+} helper_protocols[] = {
+	{NW_PROTOCOL_UDP, 69, "TFTP",
+	 "have the server answer from port 69, as with dnsmasq --tftp-single-port"},
+	{NW_PROTOCOL_TCP, 21, "FTP", "use passive mode, and allow the server's passive ports too"},
+	{NW_PROTOCOL_TCP, 1720, "H.323", "turn on H.460 traversal, and allow its media ports too"},
+	{NW_PROTOCOL_TCP, 1723, "PPTP", "allow proto gre too, which serves one client for each server"},
+};
+
+// A longer range of ports does not show which protocol is meant. Without `protocols`, any is allowed.
+void review_helpers(Reading &reading, const Path &path, std::span<const model::PortRange> ports,
+		    std::span<const std::uint8_t> protocols)
+{
+	for (const model::PortRange &range : ports)
+		for (const auto &[protocol, port, name, remedy] : helper_protocols)
+			if (range.last == port && range.first + 1 >= port &&
+			    (protocols.empty() || std::ranges::count(protocols, protocol) != 0))
+				reading.warn(path, text(name, " (port ", port,
+							") needs a protocol helper, which Neuwerk lacks: ",
+							remedy));
+}
+
 // Rules that expire or use sets may hide others only for a time, so gateway_warnings() reports those.
 void refuse_shadowed(Reading &reading, const Path &list, std::vector<model::InboundRule> rules)
 {
@@ -106,10 +131,13 @@ void review_gateway_rule(Reading &reading, const Path &path, const model::Rule &
 {
 	const model::Match &match = rule.match;
 	const bool allows = rule.action == model::Action::allow;
-	if (allows && match.protocol) {
-		review_protocol(reading, path, *match.protocol);
-		for (const std::uint8_t protocol : match.more_protocols)
+	if (allows) {
+		std::vector<std::uint8_t> protocols = match.more_protocols;
+		if (match.protocol)
+			protocols.insert(protocols.begin(), *match.protocol);
+		for (const std::uint8_t protocol : protocols)
 			review_protocol(reading, path, protocol);
+		review_helpers(reading, {path, "dst_ports"}, match.destination_ports, protocols);
 	}
 	const auto excludes_zero = [](const std::vector<model::PortRange> &ports) {
 		return !ports.empty() && std::ranges::count(ports, 0, &model::PortRange::first) == 0;
@@ -126,17 +154,22 @@ void review_gateway_rule(Reading &reading, const Path &path, const model::Rule &
 	if ((names_tunnel(rule) || match.is_internal) && !allows && rule.mode == model::Mode::audit)
 		reading.warn(path,
 			     "internal traffic, ESP and GRE skip a deny in audit mode, without a report");
+	if (match.is_asymmetric && !allows)
+		reading.warn({path, "asymmetric"}, "this has no effect in a rule that denies: remove it");
 }
 
 void review_gateway(Reading &reading, const model::Policy &policy)
 {
-	const Path top, tests(top, "tests");
+	const Path top, tests(top, "tests"), inbound(top, "inbound");
+	for (std::size_t i = 0; i < policy.inbound.size(); i++)
+		if (const model::InboundRule &rule = policy.inbound[i]; !rule.denies)
+			review_helpers(reading, {inbound, i}, rule.ports, rule.protocols);
 	for (std::size_t i = 0; i < policy.tests.size(); i++)
 		if (const model::PolicyTest &test = policy.tests[i];
 		    test.expect == model::Action::allow || test.expects_reject)
 			review_protocol(reading, {tests, i}, test.packet.protocol);
 	if (policy.inbound.size() > 1 && reading.writer() != Writer::record)
-		refuse_shadowed(reading, {top, "inbound"}, policy.inbound);
+		refuse_shadowed(reading, inbound, policy.inbound);
 }
 
 std::vector<Warning> gateway_warnings(const model::Policy &policy, const CompiledPolicy &compiled)

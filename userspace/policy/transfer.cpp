@@ -1,7 +1,6 @@
 // Serialises compiled tables as a header, the nodes and the decisions. Names come from the document.
 #include "policy/transfer.h"
 
-#include "abi/version.h"
 #include "base/address.h"
 #include "base/text.h"
 #include "policy/compile.h"
@@ -45,10 +44,11 @@ std::string tail_for(std::size_t group_count, bool has_tunnels)
 
 std::string tables_format(const Surroundings &surroundings)
 {
+	constexpr int tables_version = 1; // the NW_ABI_VERSION that last changed nodes or decisions
 	std::set<std::string> networks;
 	for (const Network &network : surroundings.internal)
 		networks.insert(format_network(network));
-	std::string format = text(NW_ABI_VERSION, std::endian::native == std::endian::little ? "le" : "be",
+	std::string format = text(tables_version, std::endian::native == std::endian::little ? "le" : "be",
 				  " families hosts tls guards");
 	for (const std::string &network : networks)
 		format += ' ' + network;

@@ -43,6 +43,7 @@ struct Settings {
 	bool logs_requests = false, logs_queries = false;
 	bool answers_forbidden = false; // A denied request gets a 403 instead of a reset.
 	std::string egress_device = {}; // of upstream sockets; empty: any
+	std::vector<std::string> further_egress_devices = {}; // One of these is used if it has the route.
 	std::optional<Address> source_ipv4 = {}, source_ipv6 = {};
 	std::vector<Address> own_addresses = {}; // never a destination
 	bool allows_loopback = false;            // as a destination; only tests set it
@@ -121,9 +122,8 @@ struct Dependencies {
 	std::function<Instant()> now = std::chrono::steady_clock::now; // for timeouts
 	std::function<std::uint32_t()> sets_version = [] { return 0; };
 	// Returns the IPv4 address from which a client's connections leave; nullopt: that of the Settings.
-	std::function<Result<std::optional<Address>>(const Address &client)> source_of = [](const Address &) {
-		return std::optional<Address>();
-	};
+	std::function<Result<std::optional<Address>>(const Address &client, const Address &server)>
+		source_of = [](const Address &, const Address &) { return std::optional<Address>(); };
 	std::function<nw_admission_limits()> limits = [] {
 		return nw_admission_limits{.has_fair_shares = 1};
 	};

@@ -151,6 +151,20 @@ void Flows::list(const std::function<bool(const FlowRecord &)> &take) const
 	}
 }
 
+// The lock keeps a socket open. Its worker then sees the error, as after a reset by the server.
+void Flows::reset_if(const std::function<bool(int)> &is_lost)
+{
+	for (int last = -1;;) {
+		const std::scoped_lock lock(mutex_);
+		const auto next = open_.upper_bound(last);
+		if (next == open_.end())
+			return;
+		last = next->first;
+		if (const sockaddr none{.sa_family = AF_UNSPEC}; is_lost(last))
+			(void)connect(last, &none, sizeof none);
+	}
+}
+
 void Flows::report_shutdown()
 {
 	const std::scoped_lock lock(mutex_);

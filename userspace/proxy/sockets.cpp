@@ -108,21 +108,22 @@ Result<Fd> connect_from(const std::optional<Address> &source, std::uint16_t port
 	return fd;
 }
 
-// Without a route through an inside port, the server is sought on the link of the first one.
-const std::string &inside_device_for(const Address &server, const std::vector<std::string> &devices)
+// Returns the device that has the route to the server, or else `first`.
+const std::string &device_for(const Address &server, const std::string &first,
+			      std::span<const std::string> others)
 {
 	std::array<char, IF_NAMESIZE> routed{};
-	if (devices.size() > 1)
+	if (!others.empty())
 		if_indextoname(netlink::routed_ifindex(server), routed.data());
-	const auto found = std::ranges::find(devices, routed.data());
-	return found == devices.end() ? devices.front() : *found;
+	const auto found = std::ranges::find(others, routed.data());
+	return found == others.end() ? first : *found;
 }
 
 // The operator has chosen the parent, so it may be on this host or behind any interface.
-bool is_parent_elsewhere(const Endpoint &server, const Settings &settings)
+bool is_parent_elsewhere(const Endpoint &server, const Settings &settings, const std::string &uplink)
 {
 	return settings.parent && std::ranges::count(settings.parent->endpoints, server) != 0 &&
-	       netlink::routed_ifindex(server.address) != if_nametoindex(settings.egress_device.c_str());
+	       netlink::routed_ifindex(server.address) != if_nametoindex(uplink.c_str());
 }
 
 bool is_port_conflict(const Result<Fd> &fd)
@@ -150,18 +151,21 @@ bool is_forbidden_destination(const Address &address, const Settings &settings)
 
 Source source_for(const Address &client, const Address &server, const Dependencies &dependencies)
 {
-	return server.is_ipv4() ? dependencies.source_of(client) : Source(std::nullopt);
+	return server.is_ipv4() ? dependencies.source_of(client, server) : Source(std::nullopt);
 }
 
 // The kernel refuses a port that is in use towards this server. Random steps avoid long runs of such ports.
 Result<Fd> start_connect(const Endpoint &server, const Source &wanted, const Settings &settings,
 			 const std::function<bool(std::uint16_t)> &is_in_use)
 {
-	if (is_parent_elsewhere(server, settings))
+	const std::string &uplink =
+		device_for(server.address, settings.egress_device, settings.further_egress_devices);
+	if (is_parent_elsewhere(server, settings, uplink))
 		return connect_from(std::nullopt, 0, server, "");
 	if (!settings.inside_devices.empty() && settings.is_internal(server.address)) {
 		Result<Fd> fd = connect_from(std::nullopt, 0, server,
-					     inside_device_for(server.address, settings.inside_devices));
+					     device_for(server.address, settings.inside_devices.front(),
+							std::span(settings.inside_devices).subspan(1)));
 		return is_port_conflict(fd) ? no_free_port() : std::move(fd);
 	}
 	if (!wanted)
@@ -170,7 +174,7 @@ Result<Fd> start_connect(const Endpoint &server, const Source &wanted, const Set
 	const auto &source = *wanted ? *wanted : configured;
 	const std::uint32_t count = settings.source_port_count;
 	if (count == 0 || !server.address.is_ipv4()) {
-		Result<Fd> fd = connect_from(source, 0, server, settings.egress_device);
+		Result<Fd> fd = connect_from(source, 0, server, uplink);
 		return is_port_conflict(fd) ? no_free_port() : std::move(fd);
 	}
 	const std::uint32_t start = arc4random_uniform(count);
@@ -184,7 +188,7 @@ Result<Fd> start_connect(const Endpoint &server, const Source &wanted, const Set
 		if (is_in_use(port) || (settings.is_used_by_snat && settings.is_used_by_snat(local, server)))
 			continue;
 		attempts++;
-		Result<Fd> fd = connect_from(local.address, port, server, settings.egress_device);
+		Result<Fd> fd = connect_from(local.address, port, server, uplink);
 		if (!is_port_conflict(fd))
 			return fd;
 	}

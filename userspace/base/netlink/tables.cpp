@@ -78,9 +78,11 @@ Result<std::vector<InterfaceAddress>> list_addresses(std::uint32_t ifindex, std:
 	return list<InterfaceAddress>(request, text("addresses of interface ", ifindex), parse);
 }
 
-Request route_lookup(const Address &destination)
+Request route_lookup(const Address &destination, unsigned flags)
 {
-	const rtmsg body{.rtm_family = family_of(destination), .rtm_dst_len = destination.bit_count()};
+	const rtmsg body{.rtm_family = family_of(destination),
+			 .rtm_dst_len = destination.bit_count(),
+			 .rtm_flags = flags};
 	return Request(RTM_GETROUTE, 0, body).put(RTA_DST, destination);
 }
 

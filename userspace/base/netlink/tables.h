@@ -29,7 +29,7 @@ struct NextHop {
 	std::uint32_t ifindex = 0; // 0: the route has several next hops, or names only a nexthop object
 	Address gateway;           // unspecified: the destination is on the link
 };
-[[nodiscard]] Request route_lookup(const Address &destination);
+[[nodiscard]] Request route_lookup(const Address &destination, unsigned flags = 0);
 // Returns the interface that the kernel would send to, or 0 without a unicast route.
 [[nodiscard]] std::uint32_t routed_ifindex(const Address &destination);
 // Lists the routes of the main table through one interface. Use it with dump_matching().

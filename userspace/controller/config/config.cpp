@@ -171,10 +171,12 @@ Result<ReadConfig> read_all(std::string_view yaml, const ClusterFlags &flags, Co
 		return tl::unexpected(read.error());
 	std::ranges::move(idle_warnings(top->written()), std::back_inserter(config.warnings));
 	add_host_service_warnings(config);
-	if (config.dataplane.snat_mode != NW_SNAT_NONE &&
-	    std::ranges::count(config.dataplane.ports, NW_SIDE_OUTSIDE, &dataplane::PortSpec::side) > 1)
-		config.warnings.emplace_back("dataplane.snat: all outside ports use one SNAT address, so the "
-					     "networks behind the other ports must route it back");
+	for (const UplinkNat &uplink : config.dataplane.uplinks)
+		if (uplink.is_shared && uplink.is_default)
+			config.warnings.push_back(
+				text("dataplane.snat: the outside port ", uplink.interface,
+				     " uses this address too, so its network must route it back: set `snat: "
+				     "auto` or `snat: shared` on that port"));
 	check_together(*top, config);
 	if (const auto together = top->finish(); !together)
 		return tl::unexpected(together.error());

@@ -50,6 +50,15 @@ struct NatConfig {
 	std::vector<Address> inbound_addresses; // external addresses for port forwards
 	bool is_floating = false;               // Another program puts the external addresses on the port.
 	std::uint32_t pair_node = 0;            // 1 or 2: this node allocates from that half of the ports
+	std::vector<Network> exempt = {};       // destinations without NAT
+};
+
+// The key `snat` of an uplink other than the first.
+struct UplinkNat {
+	std::string interface;
+	bool is_shared = false;              // It uses the addresses of the first uplink.
+	std::vector<Address> addresses = {}; // empty: its own
+	bool is_default = false;             // The key is absent.
 };
 
 struct DataplaneConfig {
@@ -59,6 +68,7 @@ struct DataplaneConfig {
 	nw_snat_mode snat_mode = NW_SNAT_AUTO;
 	std::vector<Address> snat_addresses; // the default pool, with NW_SNAT_STATIC only
 	NatConfig nat;
+	std::vector<UplinkNat> uplinks = {}; // all but the first; empty without NAT
 	nw_admission_limits admission = {.has_fair_shares = 1,
 					 .flows = 0,
 					 .translated_flows = 0,

@@ -96,7 +96,10 @@ Result<> read_interface(const std::string &written, std::string &out)
 
 void read_dataplane(ConfigReader &dataplane, DataplaneConfig &out)
 {
-	dataplane.sections("ports", NW_PORT_LIMIT, [&](ConfigReader &port) { read_port(port, out.ports); });
+	dataplane.sections("ports", NW_PORT_LIMIT, [&](ConfigReader &port) {
+		read_port(port, out.ports);
+		read_uplink_nat(port, out);
+	});
 	read_nat_and_admission(dataplane, out);
 
 	// The keys of the earlier Rust implementation are read first, so that the current keys override them.

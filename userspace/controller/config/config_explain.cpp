@@ -28,10 +28,12 @@ void add_policy(ConfigPage &page, const Config &config)
 	page.line("policy.file", yaml_or_null(config.policy.file), {}, "none");
 }
 
-std::string port_words(const dataplane::PortSpec &port)
+std::string port_words(const DataplaneConfig &config, const dataplane::PortSpec &port)
 {
+	const auto uplink = std::ranges::find(config.uplinks, port.interface, &UplinkNat::interface);
 	return text("{interface: ", yaml_scalar(port.interface), ", side: ", side_name(port.side),
-		    ", mode: ", mode_name(port.mode), port.zero_copy ? ", zero_copy: true" : "", '}');
+		    ", mode: ", mode_name(port.mode), port.zero_copy ? ", zero_copy: true" : "",
+		    uplink == config.uplinks.end() ? "" : ", snat: " + yaml_uplink_nat(*uplink), '}');
 }
 
 void add_timeouts(ConfigPage &page, const nw_timeouts &timeouts)
@@ -54,7 +56,8 @@ void add_timeouts(ConfigPage &page, const nw_timeouts &timeouts)
 void add_dataplane(ConfigPage &page, const DataplaneConfig &config)
 {
 	std::vector<std::string> ports, services;
-	std::ranges::transform(config.ports, std::back_inserter(ports), port_words);
+	std::ranges::transform(config.ports, std::back_inserter(ports),
+			       std::bind_front(port_words, std::cref(config)));
 	std::ranges::transform(config.host_services, std::back_inserter(services), format_host_service);
 	page.line("dataplane.ports", yaml_list(ports), {"bootstrap.data_interface"});
 	explain_nat_and_admission(page, config);

@@ -158,15 +158,47 @@ void read_nat_section(ConfigReader &nat, DataplaneConfig &out)
 	nat.section("groups", [&](ConfigReader &groups) { read_groups(groups, out.nat.groups); });
 	read_external_addresses(nat, "inbound_addresses", out.nat.inbound_addresses);
 	nat.boolean("floating", out.nat.is_floating);
-
-	const std::size_t count =
-		configured_external_addresses(out).size() + (out.snat_mode == NW_SNAT_AUTO ? 1 : 0);
-	if (out.snat_mode == NW_SNAT_NONE && count > 0)
+	nat.scalars("exempt", NW_EXEMPT_LIMIT, [&](const std::string &written) {
+		return parse_ipv4_network(written).map(
+			[&](const Network &network) { out.nat.exempt.push_back(network); });
+	});
+	if (out.snat_mode == NW_SNAT_NONE && (!out.nat.groups.empty() || !out.nat.inbound_addresses.empty()))
 		nat.refuse(out.nat.groups.empty() ? "inbound_addresses" : "groups",
 			   "needs address translation, but dataplane.snat is none");
+}
+
+// Adds the uplinks that have no key `snat`. A static address may be routed to each of them.
+void complete_uplinks(ConfigReader &dataplane, DataplaneConfig &out)
+{
+	if (out.snat_mode == NW_SNAT_NONE) {
+		if (!out.uplinks.empty())
+			dataplane.refuse("snat", text("is none, but port ", out.uplinks.front().interface,
+						      " has a key snat"));
+		return;
+	}
+	for (const dataplane::PortSpec &port : out.ports)
+		if (port.side & NW_SIDE_OUTSIDE && &port != &outside_port(out) &&
+		    std::ranges::count(out.uplinks, port.interface, &UplinkNat::interface) == 0)
+			out.uplinks.push_back({.interface = port.interface,
+					       .is_shared = out.snat_mode == NW_SNAT_STATIC,
+					       .is_default = true});
+	std::size_t count =
+		configured_external_addresses(out).size() + (out.snat_mode == NW_SNAT_AUTO ? 1 : 0);
+	std::vector<Address> taken = out.snat_addresses;
+	for (const UplinkNat &uplink : out.uplinks) {
+		count += !uplink.is_shared && uplink.addresses.empty();
+		if (const auto twice = std::ranges::find_first_of(taken, uplink.addresses);
+		    twice != taken.end())
+			dataplane.refuse("ports",
+					 text(format_address(*twice), " is listed for two uplinks: give ",
+					      uplink.interface, " another address, or `snat: shared`"));
+		std::ranges::copy(uplink.addresses, std::back_inserter(taken));
+	}
 	if (count > NW_EXTERNAL_LIMIT)
-		nat.refuse("", text("with dataplane.snat, there are ", count,
-				    " external addresses; the limit is ", int{NW_EXTERNAL_LIMIT}));
+		dataplane.refuse("nat",
+				 text("with dataplane.snat",
+				      out.uplinks.empty() ? "" : " and the further uplinks", ", there are ",
+				      count, " external addresses; the limit is ", int{NW_EXTERNAL_LIMIT}));
 }
 
 void read_admission(ConfigReader &admission, nw_admission_limits &out)
@@ -195,10 +227,45 @@ std::string yaml_snat(const DataplaneConfig &config)
 
 } // namespace
 
+void read_uplink_nat(ConfigReader &port, DataplaneConfig &out)
+{
+	UplinkNat uplink{out.ports.back().interface};
+	std::size_t count = 0;
+	const bool is_given =
+		port.scalars("snat", NW_EXTERNAL_LIMIT, [&](const std::string &written) -> Result<> {
+			count++;
+			uplink.is_shared = lower(written) == "shared";
+			if (uplink.is_shared || lower(written) == "auto")
+				return {};
+			if (!parse_ipv4(written))
+				return refuse(text('\'', written,
+						   "' is not auto, shared or an IPv4 address; for no NAT, "
+						   "see dataplane.nat.exempt"));
+			return add_external_address(written, uplink.addresses);
+		});
+	if (!is_given)
+		return;
+	if (!(out.ports.back().side & NW_SIDE_OUTSIDE))
+		port.refuse("snat", "only an outside port translates");
+	else if (&out.ports.back() == &outside_port(out))
+		port.refuse("snat", "the first outside port uses dataplane.snat");
+	else if (count == 0 || (count > 1 && count != uplink.addresses.size()))
+		port.refuse("snat", "a list holds only addresses, and at least one");
+	out.uplinks.push_back(std::move(uplink));
+}
+
+std::string yaml_uplink_nat(const UplinkNat &uplink)
+{
+	if (uplink.addresses.empty())
+		return uplink.is_shared ? "shared" : "auto";
+	return yaml_addresses(uplink.addresses);
+}
+
 void read_nat_and_admission(ConfigReader &dataplane, DataplaneConfig &out)
 {
 	read_snat(dataplane, out);
 	dataplane.section("nat", [&](ConfigReader &nat) { read_nat_section(nat, out); });
+	complete_uplinks(dataplane, out);
 	dataplane.section("admission",
 			  [&](ConfigReader &section) { read_admission(section, out.admission); });
 }
@@ -217,6 +284,7 @@ void explain_nat_and_admission(ConfigPage &page, const DataplaneConfig &config)
 	page.line("dataplane.nat.groups", text('{', groups, '}'));
 	page.line("dataplane.nat.inbound_addresses", yaml_addresses(nat.inbound_addresses));
 	page.line("dataplane.nat.floating", yaml_boolean(nat.is_floating));
+	page.line("dataplane.nat.exempt", yaml_scalars(nat.exempt, format_network));
 	page.line("dataplane.admission.fair_shares", yaml_boolean(config.admission.has_fair_shares != 0));
 	for (const auto &limit : limit_keys) {
 		const std::uint32_t value = config.admission.*limit.value;
@@ -238,6 +306,8 @@ std::vector<Address> configured_external_addresses(const DataplaneConfig &config
 	for (const NatGroup &group : config.nat.groups)
 		add(group.addresses);
 	add(config.nat.inbound_addresses);
+	for (const UplinkNat &uplink : config.uplinks)
+		add(uplink.addresses);
 	return all;
 }
 

@@ -19,6 +19,8 @@ struct ReadConfig {
 					  ConfigSections sections);
 
 void read_dataplane(ConfigReader &dataplane, DataplaneConfig &out);
+void read_uplink_nat(ConfigReader &port, DataplaneConfig &out); // of the last port
+[[nodiscard]] std::string yaml_uplink_nat(const UplinkNat &uplink);
 void read_nat_and_admission(ConfigReader &dataplane, DataplaneConfig &out);
 void explain_nat_and_admission(ConfigPage &page, const DataplaneConfig &config);
 void read_host_services(ConfigReader &dataplane, DataplaneConfig &out); // after the ports and `ipv6`

@@ -49,6 +49,8 @@ AddressConflicts address_conflicts(const DataplaneConfig &config, const Facts &f
 	for (const auto &[name, addresses] : config.nat.groups)
 		check("nat.groups." + name, addresses, found.error);
 	check("nat.inbound_addresses", config.nat.inbound_addresses, found.error);
+	for (const UplinkNat &uplink : config.uplinks)
+		check("ports: snat of " + uplink.interface, uplink.addresses, found.error);
 	return found;
 }
 

@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "controller/config/proxy_ports.h"
 #include "controller/host/address_conflicts.h"
+#include "controller/host/uplinks.h"
 
 #include <algorithm>
 #include <optional>
@@ -18,43 +19,6 @@ const DataPortState &outside_port_state(const DataplaneConfig &config, const Fac
 }
 
 namespace {
-
-// Returns the external addresses of the clients that are in no group of dataplane.nat.groups.
-std::vector<Address> default_pool(const DataplaneConfig &config, const Facts &facts)
-{
-	if (config.snat_mode == NW_SNAT_STATIC)
-		return config.snat_addresses;
-	const std::vector<Address> reserved = configured_external_addresses(config);
-	const DataPortState &port = outside_port_state(config, facts);
-	// A one-arm port has an address for its clients, too, and their order changes with each renewal: the
-	// outside one is in the network of the gateway.
-	const bool follows_gateway = outside_port(config).side == NW_SIDE_BOTH && port.gateway.is_ipv4() &&
-				     !port.gateway.is_unspecified();
-	for (const PortAddress &address : port.addresses)
-		if (address.global &&
-		    (address.length == 32 ? std::ranges::count(reserved, address.address) == 0
-					  : !follows_gateway || address.network().contains(port.gateway)))
-			return {address.address};
-	return {};
-}
-
-void add_pools(const DataplaneConfig &config, const Facts &facts, dataplane::Settings &settings)
-{
-	const auto add = [&](std::size_t pool, const std::vector<Address> &addresses) {
-		for (const Address &address : addresses) {
-			const auto index =
-				std::ranges::find(settings.external, address) - settings.external.begin();
-			if (index == std::ssize(settings.external))
-				settings.external.push_back(address);
-			settings.nat.pool[pool] |= static_cast<__u8>(1U << index);
-		}
-	};
-	add(0, default_pool(config, facts));
-	for (std::size_t i = 0; i < config.nat.groups.size(); i++)
-		add(i + 1, config.nat.groups[i].addresses);
-	// No client uses the last pool. If all masks were zero, every client would use every address.
-	add(NW_NAT_POOL_LIMIT - 1, config.nat.inbound_addresses);
-}
 
 bool connects(const PortAddress &address) // a /32, as for SNAT, has no connected network
 {
@@ -85,6 +49,7 @@ Result<dataplane::Settings> settings_of(const DataplaneConfig &config, const Fac
 	settings.nat.last_port = proxy.count == 0 ? ports.last : static_cast<__u16>(proxy.first - 1);
 	if (config.nat.is_endpoint_independent)
 		settings.nat.is_endpoint_independent = config.nat.pair_node != 0 ? NW_MAPPING_SHARED : 1;
+	settings.exempt = config.nat.exempt;
 	settings.nat.limits = config.admission;
 
 	const auto own = [&](Address address) {
@@ -193,21 +158,37 @@ std::string link_fault(const DataPortState &port)
 	return {};
 }
 
+bool is_redundant_uplink(const DataplaneConfig &config, const Facts &facts, std::size_t port)
+{
+	for (std::size_t i = 0; config.ports[port].side == NW_SIDE_OUTSIDE && i < facts.size(); i++)
+		if (i != port && config.ports[i].side != NW_SIDE_INSIDE &&
+		    port_fault(config, facts, i).empty())
+			return true;
+	return false;
+}
+
+std::string port_fault(const DataplaneConfig &config, const Facts &facts, std::size_t place)
+{
+	const DataPortState &port = facts[place];
+	if (std::string fault = link_fault(port); !fault.empty())
+		return fault;
+	if (port.is_unnumbered || is_ipv6_only(config, port))
+		return {};
+	if (port.addresses.empty())
+		return text("interface ", port.interface, " has no IPv4 address yet");
+	if (config.ports[place].side != NW_SIDE_OUTSIDE &&
+	    std::ranges::none_of(port.addresses, &PortAddress::global))
+		return text("interface ", port.interface,
+			    " has only a link-local address, which clients cannot use as a gateway");
+	return {};
+}
+
 std::string missing_of(const DataplaneConfig &config, const Facts &facts)
 {
-	for (std::size_t i = 0; i < facts.size(); i++) {
-		const DataPortState &port = facts[i];
-		if (std::string fault = link_fault(port); !fault.empty())
+	for (std::size_t i = 0; i < facts.size(); i++)
+		if (std::string fault = port_fault(config, facts, i);
+		    !fault.empty() && !is_redundant_uplink(config, facts, i))
 			return fault;
-		if (port.is_unnumbered || is_ipv6_only(config, port))
-			continue;
-		if (port.addresses.empty())
-			return text("interface ", port.interface, " has no IPv4 address yet");
-		if (config.ports[i].side != NW_SIDE_OUTSIDE &&
-		    std::ranges::none_of(port.addresses, &PortAddress::global))
-			return text("interface ", port.interface,
-				    " has only a link-local address, which clients cannot use as a gateway");
-	}
 	// A gateway or a network can appear after the check at startup.
 	if (std::string conflict = address_conflicts(config, facts).error; !conflict.empty())
 		return conflict;

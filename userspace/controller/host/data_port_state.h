@@ -43,6 +43,7 @@ struct DataPortState {
 	bool is_unnumbered = false;  // an IPv4 route uses it with an IPv6 gateway (RFC 8950)
 	bool has_ipv6_route = false; // through a gateway
 	Address ipv6_gateway = {};   // of the IPv6 default route on this port; unspecified: none
+	bool has_neighbours = true;  // A layer-3 port has none.
 
 	bool operator==(const DataPortState &) const = default;
 };
@@ -81,6 +82,12 @@ void remember_networks(Facts &now, const Facts &before);
 
 // Returns why the link carries no packets, such as "interface in0 is down", or "" if it works.
 [[nodiscard]] std::string link_fault(const DataPortState &port);
+
+// The same with the lack of an address, for the port at this position.
+[[nodiscard]] std::string port_fault(const DataplaneConfig &config, const Facts &facts, std::size_t place);
+
+// Whether this is an outside port, and another uplink has no fault.
+[[nodiscard]] bool is_redundant_uplink(const DataplaneConfig &config, const Facts &facts, std::size_t port);
 
 // Describes for an operator what the dataplane lacks. Returns "" if it lacks nothing.
 [[nodiscard]] std::string missing_of(const DataplaneConfig &config, const Facts &facts);

@@ -75,7 +75,7 @@ TEST_CASE("too many addresses for the program cause an error instead of truncati
 		facts[0].addresses.push_back({ipv4(0x0a000100 + i), 24, true});
 	const auto settings = settings_of(two_arm().dataplane, facts);
 	REQUIRE_FALSE(settings);
-	CHECK(settings.error().what == "the data ports carry 18 IPv4 addresses; the limit is 16");
+	CHECK(settings.error().what == "the data ports carry 194 IPv4 addresses; the limit is 192");
 }
 
 TEST_CASE("without internal_cidr the networks of the inside ports are internal, a /32 is none")

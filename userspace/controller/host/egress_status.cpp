@@ -3,6 +3,7 @@
 
 #include "base/address.h"
 #include "base/text.h"
+#include "controller/host/uplinks.h"
 
 #include <algorithm>
 #include <optional>
@@ -67,7 +68,12 @@ Result<EgressStatus> check_family(const DataplaneConfig &config, const Facts &fa
 			missing_route_fault(outside_port(config).interface, found->winner, family), {}};
 	const Route &egress = *found->egress;
 	const std::string by = text(family == IpFamily::ipv6 ? "IPv6 by " : "by ", egress.interface);
-	if (egress.gateway.is_unspecified())
+	if (family == IpFamily::ipv4 && port && !config.uplinks.empty() &&
+	    default_pool(config, facts, *port).empty())
+		return EgressStatus{text("nothing leaves: interface ", egress.interface,
+					 " has the route, but no SNAT address"),
+				    {}};
+	if (egress.gateway.is_unspecified() || (port && !port->has_neighbours))
 		return EgressStatus{{}, by};
 
 	const auto state = routes.neighbour(egress.index, egress.gateway);

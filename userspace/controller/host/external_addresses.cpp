@@ -1,10 +1,11 @@
-// Adds the configured external addresses to the outside port, and removes them again.
+// Adds the configured external addresses to their uplinks, and removes them again.
 #include "controller/host/host.h"
 
 #include "base/log.h"
 #include "base/text.h"
 #include "controller/host/floating_addresses.h"
 #include "controller/host/netlink.h"
+#include "controller/host/uplinks.h"
 
 #include <algorithm>
 
@@ -28,6 +29,14 @@ bool port_has(const DataPortState &port, const Address &address)
 	return std::ranges::count(port.addresses, address, &PortAddress::address) != 0;
 }
 
+const DataPortState *holder_of(const Address &address, const DataplaneConfig &config, const Facts &facts)
+{
+	for (const DataPortState &port : facts)
+		if (may_leave_by(config, facts, port.index) && port_has(port, address))
+			return &port;
+	return nullptr;
+}
+
 std::vector<Address> stale_addresses(const DataplaneConfig &config, const HostBefore &before)
 {
 	const std::vector<Address> wanted = permanent_external_addresses(config);
@@ -47,7 +56,7 @@ std::vector<Address> stale_addresses(const DataplaneConfig &config, const HostBe
 Result<> ensure_snat_address(const DataplaneConfig &config, const Facts &facts)
 {
 	for (const Address &address : permanent_external_addresses(config)) {
-		const DataPortState &outside = outside_port_state(config, facts);
+		const DataPortState &outside = uplink_of(address, config, facts);
 		if (outside.index == 0 || port_has(outside, address))
 			continue;
 		log::info(text("adding the SNAT address ", format_address(address), "/32 to ",
@@ -64,7 +73,7 @@ void remember_snat_address(const DataplaneConfig &config, const Facts &facts, bo
 	for (const Address &address : permanent_external_addresses(config)) {
 		// The first release added its single address without a record.
 		const bool is_unsure = has_served && config.snat_addresses == std::vector{address};
-		if (port_has(outside_port_state(config, facts), address))
+		if (port_has(uplink_of(address, config, facts), address))
 			before.remember(key_of_address(address), is_unsure ? probably_added : owned_by_host);
 		else
 			before.remember(key_of_address(address), added_by_us);
@@ -75,12 +84,11 @@ Result<> remove_stale_snat_addresses(const DataplaneConfig &config, const Facts 
 {
 	if (config.ports.empty())
 		return {};
-	const DataPortState &outside = outside_port_state(config, facts);
 	for (const Address &address : stale_addresses(config, before)) {
-		if (port_has(outside, address)) {
+		if (const DataPortState *outside = holder_of(address, config, facts)) {
 			log::info(text("removing the former SNAT address ", format_address(address), " from ",
-				       outside.interface));
-			if (auto removed = remove_host_address(outside.index, address); !removed)
+				       outside->interface));
+			if (auto removed = remove_host_address(outside->index, address); !removed)
 				return removed;
 		}
 		if (auto forgotten = before.forget(key_of_address(address)); !forgotten)
@@ -93,13 +101,13 @@ Result<> remove_snat_address(const DataplaneConfig &config, const Facts &facts, 
 {
 	if (config.ports.empty())
 		return {};
-	const DataPortState &outside = outside_port_state(config, facts);
 	std::vector<Address> addresses = stale_addresses(config, before);
 	std::ranges::copy(permanent_external_addresses(config), std::back_inserter(addresses));
 	for (const Address &address : addresses) {
-		if (outside.index == 0 || before.recall(key_of_address(address)) == owned_by_host)
+		const DataPortState *outside = holder_of(address, config, facts);
+		if (!outside || before.recall(key_of_address(address)) == owned_by_host)
 			continue;
-		if (auto removed = remove_host_address(outside.index, address); !removed)
+		if (auto removed = remove_host_address(outside->index, address); !removed)
 			return removed;
 	}
 	return {};

@@ -43,7 +43,7 @@ void restore_nic_settings(const HostBefore &before);
 
 [[nodiscard]] Result<Facts> facts_of(const DataplaneConfig &config);
 
-// Puts each permanent external address on the outside port as /32, so that the kernel answers ARP for it.
+// Puts each permanent external address on its uplink as /32, so that the kernel answers ARP for it.
 // The addresses stay when neuwerkd ends, because XDP keeps translating.
 [[nodiscard]] Result<> ensure_snat_address(const DataplaneConfig &config, const Facts &facts);
 

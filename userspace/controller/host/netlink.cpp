@@ -8,6 +8,7 @@
 #include "base/netlink/tables.h"
 
 #include <net/if.h>
+#include <net/if_arp.h>
 
 #include <linux/if.h> // It must follow net/if.h.
 
@@ -31,6 +32,7 @@ Result<> read_link(DataPortState &port)
 		port.index = static_cast<std::uint32_t>(link.ifi_index);
 		port.up = (link.ifi_flags & IFF_UP) != 0;
 		port.has_carrier = (link.ifi_flags & IFF_LOWER_UP) != 0;
+		port.has_neighbours = link.ifi_type != ARPHRD_NONE && link.ifi_type != ARPHRD_PPP;
 		port.mtu = attributes.u32(IFLA_MTU);
 		port.mac = attributes.get<netlink::Mac>(IFLA_ADDRESS).value_or(port.mac);
 		port.has_xdp = xdp.get<std::uint8_t>(IFLA_XDP_ATTACHED).value_or(XDP_ATTACHED_NONE) !=

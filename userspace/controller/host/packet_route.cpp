@@ -3,6 +3,7 @@
 
 #include "base/address.h"
 #include "base/text.h"
+#include "controller/host/uplinks.h"
 
 #include <algorithm>
 #include <utility>
@@ -127,7 +128,8 @@ Result<PacketRoute> find_egress(const model::Packet &question, const RoutingCont
 		path.stop = Stop{NW_VERDICT_dropped_no_next_hop, fault};
 		return path;
 	}
-	if (routing.config.snat_mode == NW_SNAT_NONE || !question.source.is_ipv4())
+	if (routing.config.snat_mode == NW_SNAT_NONE || !question.source.is_ipv4() ||
+	    is_exempt(routing.config, question.destination))
 		return path;
 	const auto settings = settings_of(routing.config, routing.facts);
 	if (!settings)
@@ -152,6 +154,13 @@ std::optional<std::uint32_t> inbound_ingress(const model::Packet &question, cons
 	    std::ranges::count(configured_external_addresses(routing.config), question.destination) == 0)
 		return std::nullopt;
 	return static_cast<std::uint32_t>(in - routing.facts.data());
+}
+
+bool is_exempt_outside(const Address &destination, const RoutingContext &routing)
+{
+	const DataPortState *port =
+		is_exempt(routing.config, destination) ? port_towards(destination, routing) : nullptr;
+	return port && side_of(routing, *port) == NW_SIDE_OUTSIDE;
 }
 
 Result<PacketRoute> find_inside_egress(const model::Packet &question, const RoutingContext &routing)

@@ -46,6 +46,9 @@ struct RoutingContext {
 [[nodiscard]] std::optional<std::uint32_t> inbound_ingress(const model::Packet &question,
 							   const RoutingContext &routing);
 
+// Whether an internal destination is reached through an uplink, by dataplane.nat.exempt.
+[[nodiscard]] bool is_exempt_outside(const Address &destination, const RoutingContext &routing);
+
 // The same as find_egress() for inbound and internal traffic. The destination is the inside host.
 [[nodiscard]] Result<PacketRoute> find_inside_egress(const model::Packet &question,
 						     const RoutingContext &routing);

@@ -1,7 +1,7 @@
 // Checks a valid policy against this node and its cluster.
 #pragma once
 
-#include "controller/host/data_port_state.h"
+#include "controller/policy/policy_compiler.h"
 #include "policy/policy.h"
 
 namespace neuwerk::daemon {
@@ -14,7 +14,7 @@ namespace neuwerk::daemon {
 // Adds the warnings that need the compiled policy or the configuration.
 void add_findings(std::vector<std::string> &warnings, const model::Policy &policy,
 		  const policy::CompiledPolicy &compiled, const policy::Compile &compile,
-		  const Config &config, const Facts &facts);
+		  const PolicyCompiler &compiler);
 
 [[nodiscard]] bool needs_gateway_level(const model::Rule &rule);
 [[nodiscard]] bool needs_gateway_level(const model::Policy &policy);

@@ -9,6 +9,8 @@
 
 namespace neuwerk::daemon {
 
+class Routes;
+
 // Connects the content of feeds and Kubernetes sources.
 struct SetHooks {
 	// Runs before a policy is compiled for activation. It may wait for a moment, and returns
@@ -32,6 +34,7 @@ struct PolicyCompiler {
 	Facts facts = {};
 	policy::Resolvers resolvers = {};
 	SetHooks sets = {};
+	Routes *routes = nullptr;
 
 	[[nodiscard]] policy::Budget budget() const;
 	[[nodiscard]] policy::Surroundings context() const

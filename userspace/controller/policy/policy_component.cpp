@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "controller/component/registry.h"
 #include "controller/host/host.h"
+#include "controller/host/routes.h"
 
 #include <csignal>
 
@@ -37,17 +38,17 @@ Result<> swap_with_components(Context &context, const model::Policy *policy,
 
 PolicyComponent::PolicyComponent(Context &context)
     : context_(context), cache_(context.files, context.config.paths.state),
-      controller_(
-	      {.enforcer = context.enforcer,
-	       .copy = cache_,
-	       .files = context.files,
-	       .generations = generations_,
-	       .clock = context.clock,
-	       .now_ms = context.now_ms,
-	       .leads = [this] { return leads_(); },
-	       .wait_for = [this](const auto &answer) { return policies_.writer().wait_for(answer); },
-	       .flip = std::bind_front(swap_with_components, std::ref(context)),
-	       .background = [this](auto work) { policies_.writer().run_in_background(std::move(work)); }}),
+      controller_({.enforcer = context.enforcer,
+		   .copy = cache_,
+		   .files = context.files,
+		   .generations = generations_,
+		   .clock = context.clock,
+		   .now_ms = context.now_ms,
+		   .leads = [this] { return leads_(); },
+		   .wait_for = [this](const auto &answer) { return policies_.writer().wait_for(answer); },
+		   .flip = std::bind_front(swap_with_components, std::ref(context)),
+		   .background = [this](auto work) { policies_.writer().run_in_background(std::move(work)); },
+		   .routes = &kernel_routes()}),
       policies_(context.loop, controller_)
 {
 }

@@ -172,7 +172,7 @@ private:
 	[[nodiscard]] Result<> write_first_revision();
 
 	PolicyDeps deps_;
-	PolicyCompiler compiler_{deps_.now_ms};
+	PolicyCompiler compiler_{.now_ms = deps_.now_ms, .routes = deps_.routes};
 	CurrentRevision current_;
 	PolicyActivator activator_{deps_, compiler_, current_, [this] { return editor_.replay_edits(); }};
 	RevisionWriter writer_{deps_, compiler_, current_, activator_};

@@ -12,6 +12,8 @@
 
 namespace neuwerk::daemon {
 
+class Routes;
+
 struct PolicyDeps {
 	// Runs on another thread. The function that it returns runs later, serialised with the writes.
 	using BackgroundWork = std::function<std::function<void()>()>;
@@ -45,6 +47,7 @@ struct PolicyDeps {
 	{
 		background ? background(std::move(work)) : work()();
 	}
+	Routes *routes = nullptr; // for warnings; null: they are not checked
 };
 
 // Exponential backoff. Assigning {} resets it.

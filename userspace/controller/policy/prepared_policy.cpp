@@ -8,6 +8,7 @@
 #include "controller/policy/policy_checks.h"
 #include "policy/dns/connection.h"
 #include "policy/grant_sets.h"
+#include "policy/model/gateway_traits.h"
 
 #include <algorithm>
 #include <iterator>
@@ -77,6 +78,10 @@ Result<> check_member_support(const PolicyRepository &repository, const model::P
 	if (has_disabled_parts(written) && !repository.takes_level(state::policy_enabled_version))
 		return fail(ErrorKind::conflict,
 			    "upgrade the remaining members first: they would ignore enabled: false");
+	if (policy::has_rule(written, model::is_asymmetric) &&
+	    !repository.takes_level(state::policy_asymmetric_version))
+		return fail(ErrorKind::conflict,
+			    "upgrade the remaining members first: they do not know match.asymmetric");
 	return {};
 }
 
@@ -145,8 +150,7 @@ Result<PreparedPolicy> prepare_policy(const PolicyCompiler &compiler, const Curr
 	std::ranges::move(texts_of(accepted->warnings), std::back_inserter(*warnings));
 	PreparedPolicy prepared{std::move(accepted->policy), *compiled, std::move(accepted->stored),
 				std::move(*warnings)};
-	add_findings(prepared.warnings, prepared.effective, *compiled, compile_other, compiler.config,
-		     compiler.facts);
+	add_findings(prepared.warnings, prepared.effective, *compiled, compile_other, compiler);
 	warn_of_disabled_features(prepared, compiler.config);
 	if (write.mode == "enforce")
 		return prepared;
@@ -176,8 +180,7 @@ Result<PolicyReview> review_policy(const PolicyCompiler &compiler, std::string_v
 	}
 	add_findings(
 		review.warnings, accepted->policy, *compiled,
-		[&](const model::Policy &other) { return compiler.compile(other); }, compiler.config,
-		compiler.facts);
+		[&](const model::Policy &other) { return compiler.compile(other); }, compiler);
 	for (const policy::TestResult &result : names::run_all_tests(accepted->policy, *compiled))
 		if (!result.passed)
 			review.not_enforceable.push_back(

@@ -77,7 +77,8 @@ Result<PolicyWritten> RuleEditor::edit(const PolicyWrite &asked, const api::Rule
 	// Both paths return only the warnings about failing tests and about this rule.
 	is_hidden |= std::ranges::count(written->warnings, text(hidden.path, ": ", hidden.what)) != 0;
 	std::erase_if(written->warnings, [&](const std::string &warning) {
-		return !is_test_warning(warning) && !warning.starts_with(hidden.path + ".match.hosts: ");
+		return !is_test_warning(warning) && !warning.starts_with(hidden.path + ".match.hosts: ") &&
+		       !warning.starts_with(hidden.path + ".match: the route ");
 	});
 	for (const policy::Warning &warning : accepted->warnings)
 		written->warnings.push_back(warning.path.starts_with("match")

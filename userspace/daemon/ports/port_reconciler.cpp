@@ -48,7 +48,7 @@ void PortReconciler::announce_changes(const Facts &now)
 	const Facts &before = deps_.control.facts();
 	for (std::size_t i = 0; i < now.size() && i < before.size(); i++) {
 		const DataPortState &port = now[i];
-		if (!link_fault(port).empty())
+		if (!link_fault(port).empty() || !port.has_neighbours)
 			continue;
 		if (port.index != before[i].index || port.mac != before[i].mac ||
 		    port.addresses != before[i].addresses || !link_fault(before[i]).empty())

@@ -2,6 +2,7 @@
 #include "dataplane/flows/external_address.h"
 #include "dataplane/flows/flow_event.h"
 #include "dataplane/flows/flow_plan.h"
+#include "dataplane/flows/flow_routes.h"
 #include "dataplane/flows/flow_state.h"
 #include "dataplane/flows/name_decision.h"
 
@@ -23,9 +24,30 @@ void Tracker::expect(std::span<std::uint8_t> frame, std::uint8_t ingress_port) c
 	admission_.prefetch(line);
 }
 
+FlowRoutes Tracker::routes() const
+{
+	return {memory_, next_hops_};
+}
+
+// Only match.asymmetric admits an echo reply without a flow. It gets none, or that would admit requests.
+Outcome Tracker::forward_echo_reply(Visit &visit)
+{
+	nw_flow_line line = egress_flow(visit.passage.packet.tuple, *memory_.config);
+	line.zone |= NW_FLOW_INTERNAL;
+	Route route;
+	if (const Outcome failure = choose_route(visit, line, route); failure.verdict != NW_UNDECIDED)
+		return failure;
+	nw_readdress(&visit.passage.packet, &memory_.hops[route.outbound], 0);
+	visit.passage.egress_port = routes().port_of(route.outbound);
+	return finish(visit);
+}
+
 Outcome Tracker::begin(Visit &visit)
 {
 	const nw_passage &passage = visit.passage;
+	if (nw_is_icmp(passage.packet.tuple.protocol) &&
+	    passage.packet.icmp_type == nw_echo_reply(passage.packet.tuple.protocol))
+		return forward_echo_reply(visit);
 	FlowTable::Found flow{0, egress_flow(passage.packet.tuple, *memory_.config)};
 	if (const nw_verdict failure = plan(visit, flow.line); failure != NW_UNDECIDED)
 		return {failure};
@@ -57,7 +79,11 @@ nw_verdict Tracker::plan(Visit &visit, nw_flow_line &line)
 		line = inbound.value_or(line);
 		return inbound ? NW_UNDECIDED : NW_VERDICT_dropped_no_policy;
 	}
-	if (is_internal(memory_, passage.generation, tuple.destination)) {
+	const bool is_exempt = nw_is_exempt(memory_.config, &tuple.destination);
+	if (is_exempt)
+		line.external = NW_NOT_TRANSLATED;
+	if (is_internal(memory_, passage.generation, tuple.destination) &&
+	    !(is_exempt && routes().is_behind_uplink(tuple.destination))) {
 		line.zone |= NW_FLOW_INTERNAL;
 		line.external = NW_NOT_TRANSLATED;
 	}
@@ -83,7 +109,7 @@ Outcome Tracker::open(Visit &visit, FlowTable::Found &flow, const FlowRule &rule
 	Route route;
 	if (const Outcome failure = choose_route(visit, line, route); failure.verdict != NW_UNDECIDED)
 		return failure;
-	const nw_verdict refusal = claim({line, rule.group, visit.now_ns});
+	const nw_verdict refusal = claim({line, rule.group, visit.now_ns}, route);
 	if (refusal == NW_VERDICT_dropped_no_snat_address)
 		return {refusal};
 	const auto pair = refusal == NW_UNDECIDED ? publish(line, route, visit.now_ns) : std::nullopt;
@@ -117,46 +143,44 @@ Outcome Tracker::choose_route(Visit &visit, const nw_flow_line &line, Route &rou
 {
 	const bool is_inbound = line.zone & NW_FLOW_INBOUND, is_hairpin = line.zone & NW_FLOW_HAIRPIN;
 	const std::uint16_t ip_bytes = visit.passage.packet.ip_bytes;
-	route.outbound = is_hairpin ? 0 : next_hops_.resolve(model::from_abi(line.remote));
+	std::optional<std::uint8_t> ingress; // A copy from the other node of a pair has none.
+	if (visit.passage.port)
+		ingress = visit.passage.port - memory_.config->port;
+	route.outbound = is_hairpin ? 0 : routes().towards_remote(line, ingress);
 	route.inbound = next_hops_.resolve(model::from_abi(line.inside));
 	visit.next_hop = is_inbound ? route.inbound : route.outbound;
+	if (ingress && routes().is_spoofed(line, is_inbound ? route.outbound : route.inbound, *ingress))
+		return {NW_VERDICT_dropped_wrong_side};
 	if (!is_hairpin) {
 		const Outcome outbound =
-			usable_hop(route.outbound, wrong_side_of_remote(line), is_inbound ? 0 : ip_bytes);
+			routes().check(route.outbound, wrong_side_of_remote(line), is_inbound ? 0 : ip_bytes);
 		if (is_inbound && outbound.verdict == NW_VERDICT_dropped_east_west)
 			return {NW_VERDICT_dropped_wrong_side};
 		if (outbound.verdict != NW_UNDECIDED)
 			return outbound;
+		// Only a new egress flow has no address yet.
+		if (const std::uint8_t egress = routes().port_of(route.outbound);
+		    (is_inbound || !ingress) && egress != ingress &&
+		    !may_leave_through(memory_.config->port[egress], line))
+			return {NW_VERDICT_dropped_no_next_hop};
 	}
-	return usable_hop(route.inbound, NW_SIDE_OUTSIDE, is_inbound ? ip_bytes : 0);
-}
-
-Outcome Tracker::usable_hop(std::uint16_t index, nw_side wrong_side, std::uint16_t ip_bytes) const
-{
-	nw_next_hop hop{};
-	if (index == 0 || index >= memory_.hops.size())
-		return {NW_VERDICT_dropped_no_next_hop};
-	if (nw_read_sequenced(&memory_.hops[index], &hop, NW_NEXT_HOP_WORDS) != NW_READ_stable ||
-	    !hop.mtu_bytes)
-		return {NW_VERDICT_dropped_no_next_hop, 0, index};
-	if (hop.port >= NW_PORT_LIMIT)
-		return {NW_VERDICT_dropped_no_next_hop};
-	if (memory_.config->port[hop.port].side == wrong_side)
-		return {wrong_side == NW_SIDE_INSIDE ? NW_VERDICT_dropped_east_west
-						     : NW_VERDICT_dropped_wrong_side};
-	if (ip_bytes > hop.mtu_bytes)
-		return {NW_VERDICT_dropped_too_big};
-	return {NW_UNDECIDED};
+	return routes().check(route.inbound, NW_SIDE_OUTSIDE, is_inbound ? ip_bytes : 0);
 }
 
 // Gives the flow its share of the table, and its external address and port.
-nw_verdict Tracker::claim(const Admission::Request &request)
+nw_verdict Tracker::claim(const Admission::Request &request, const Route &route)
 {
 	nw_flow_line &line = request.flow;
 	const bool is_inbound = line.zone & NW_FLOW_INBOUND;
 	const bool needs_snat = line.external != NW_NOT_TRANSLATED && !is_inbound;
 	if (needs_snat) {
-		const auto external = external_of(memory_, line.inside);
+		const nw_config &config = *memory_.config;
+		const std::uint8_t uplink =
+			line.zone & NW_FLOW_HAIRPIN
+				? uplink_of_external(config,
+						     index_of_external(config, line.remote).value_or(0))
+				: routes().port_of(route.outbound);
+		const auto external = external_of(memory_, line.inside, uplink);
 		if (!external)
 			return NW_VERDICT_dropped_no_snat_address;
 		line.external = *external;

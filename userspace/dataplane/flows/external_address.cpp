@@ -47,11 +47,16 @@ unsigned pool_mask_of(const DataplaneMemory &memory, const nw_address &client)
 } // namespace
 
 // A change of the pool moves only the clients of the addresses that it adds or removes.
-std::optional<std::uint8_t> external_of(const DataplaneMemory &memory, const nw_address &client)
+std::optional<std::uint8_t> external_of(const DataplaneMemory &memory, const nw_address &client,
+					std::uint8_t uplink)
 {
 	const nw_config &config = *memory.config;
-	const unsigned mask = pool_mask_of(memory, client) &
-			      ((1u << std::min<int>(config.external_count, NW_EXTERNAL_LIMIT)) - 1);
+	const unsigned own = ~unsigned{config.port[uplink % NW_PORT_LIMIT].foreign_externals};
+	unsigned mask = pool_mask_of(memory, client) &
+			((1u << std::min<int>(config.external_count, NW_EXTERNAL_LIMIT)) - 1);
+	if (mask != 0 && (mask & own) == 0 && memory.nat) // The group has no address on this uplink.
+		mask = memory.nat->pool[0];
+	mask &= own;
 	if (std::has_single_bit(mask))
 		return std::countr_zero(mask);
 	std::optional<std::uint8_t> best;

@@ -6,9 +6,9 @@
 namespace neuwerk::dataplane {
 
 // Returns an index into nw_config.external, or nothing if the client's pool has no address. The choice
-// depends only on the client and the pool, so it survives restarts (RFC 4787 REQ-2). Any thread may call
-// this.
-[[nodiscard]] std::optional<std::uint8_t> external_of(const DataplaneMemory &memory,
-						      const nw_address &client);
+// depends only on the client, the pool and the uplink, so it survives restarts (RFC 4787 REQ-2). Any thread
+// may call this.
+[[nodiscard]] std::optional<std::uint8_t> external_of(const DataplaneMemory &memory, const nw_address &client,
+						      std::uint8_t uplink);
 
 } // namespace neuwerk::dataplane

@@ -58,7 +58,8 @@ FlowCopies::Evaluation FlowCopies::evaluate(const FlowSnapshot &flow) const
 	const nw_decision *decision = decision_for(out, {NameKind::nameless}, passage);
 	if (has_name && !allows(decision)) // A denied name may share the address.
 		decision = decision_for(out, {NameKind::unlisted}, passage);
-	if (is_internal(memory, passage.generation, out.remote) != ((out.zone & NW_FLOW_INTERNAL) != 0))
+	if (!nw_is_exempt(memory.config, &out.remote) &&
+	    is_internal(memory, passage.generation, out.remote) != ((out.zone & NW_FLOW_INTERNAL) != 0))
 		return {denied, version, NW_NO_GROUP};
 	if (out.protocol == NW_PROTOCOL_TCP && inspection_needed(passage, nw_outbound_tuple(&out)))
 		return {needs_tls_rules, version, NW_NO_GROUP};

@@ -20,7 +20,10 @@ struct SeenBits {
 [[nodiscard]] inline nw_flow_state flow_state(const nw_flow_line &out, __u8 in_seen)
 {
 	const SeenBits seen(out, in_seen);
-	return nw_flow_state_of(out.protocol, seen.initiator, seen.responder);
+	// An acknowledgement without a reply shows that the replies take another inside router.
+	const bool is_one_way = (out.zone & ~NW_ZONE_MASK) == NW_FLOW_INTERNAL &&
+				seen.initiator & NW_SEEN_ACK && !(seen.responder & NW_SEEN_PACKET);
+	return nw_flow_state_of(out.protocol, seen.initiator, is_one_way ? seen.initiator : seen.responder);
 }
 
 // Returns the side on which the remote host of a flow must not be.

@@ -158,6 +158,12 @@ std::optional<nw_next_hop> FlowAccess::next_hop(const nw_flow_line &line) const
 	return hop;
 }
 
+bool FlowAccess::gets_replies(const TcpFlow &flow) const
+{
+	const auto found = tracker_.table_.find(nw_inbound_tuple(&flow.out, &config()));
+	return found && found->index == tracker_.notes_.partner(flow.index);
+}
+
 // The outbound entry comes first. After a crash, the inspector copies its bits to the inbound one.
 void FlowAccess::set_kind(const TcpFlow &flow, unsigned kind)
 {
@@ -183,7 +189,11 @@ bool FlowAccess::answers_forbidden() const
 
 void FlowAccess::end(const TcpFlow &flow, std::uint64_t now_ns)
 {
-	tracker_.end({flow.index, tracker_.notes_.partner(flow.index)}, flow.out, NW_END_policy_deny, now_ns);
+	const Tracker::Pair pair{flow.index, tracker_.notes_.partner(flow.index)};
+	tracker_.end(pair, flow.out,
+		     tracker_.has_lost_address(pair, flow.out, now_ns) ? NW_END_address_changed
+								       : NW_END_policy_deny,
+		     now_ns);
 }
 
 std::string FlowAccess::name_of(const TcpFlow &flow) const

@@ -36,7 +36,8 @@ public:
 				   std::uint8_t port, std::uint64_t now_ns) = 0;
 	// The flow awaits the check of its server name, and TLS rules have begun to apply to it.
 	virtual void take_over(const TcpFlow &flow, std::uint64_t now_ns) = 0;
-	// XDP has denied the flow by its addresses and ports. The inspector resets and ends it.
+	// XDP has denied the flow by its addresses and ports, or it has lost its external address. The
+	// inspector resets and ends it.
 	virtual void on_denied(const TcpFlow &flow, std::uint64_t now_ns) = 0;
 	// Answers a segment that has no flow, as a closed port does.
 	virtual void refuse(const nw_packet &segment, std::uint8_t port) = 0;
@@ -69,6 +70,7 @@ public:
 	[[nodiscard]] std::optional<TcpFlow> at(std::uint32_t index) const;
 	[[nodiscard]] std::optional<TcpFlow> find(const nw_tuple &tuple) const;
 	[[nodiscard]] std::optional<nw_next_hop> next_hop(const nw_flow_line &line) const;
+	[[nodiscard]] bool gets_replies(const TcpFlow &flow) const; // false: its external address has changed
 
 	// Sets the bits of both entries. NW_LINE_UNREPORTED stays until report_started().
 	void set_kind(const TcpFlow &flow, unsigned kind);

@@ -3,6 +3,7 @@
 
 #include "dataplane/flows/flow_event.h"
 #include "dataplane/flows/flow_plan.h"
+#include "dataplane/flows/flow_routes.h"
 #include "dataplane/flows/flow_state.h"
 #include "dataplane/flows/inspection.h"
 
@@ -151,21 +152,15 @@ void Tracker::look_at_flow(Pair pair, const nw_flow_line &out, std::uint64_t now
 	const nw_flow_line in = table_.read(pair.inbound).value_or(nw_flow_line{});
 	notes_.harvest(pair.outbound, out.traffic);
 	notes_.harvest(pair.inbound, in.traffic);
-	if ((out.seen | in.seen) & NW_SEEN_DENIED) {
+	const bool is_denied = (out.seen | in.seen) & NW_SEEN_DENIED;
+	if (is_denied || has_lost_address(pair, out, now_ns)) {
 		const bool is_connected = out.protocol == NW_PROTOCOL_TCP &&
 					  out.seen & in.seen & NW_SEEN_PACKET &&
 					  flow_state(out, in.seen) != NW_STATE_closing;
-		if (inspector_ && (is_connected || out.kind & NW_LINE_INSPECTED))
+		if (inspector_ && (is_connected || (is_denied && out.kind & NW_LINE_INSPECTED)))
 			return inspector_->on_denied({pair.outbound, out, in}, now_ns);
-		return end(pair, out, NW_END_policy_deny, now_ns);
+		return end(pair, out, is_denied ? NW_END_policy_deny : NW_END_address_changed, now_ns);
 	}
-
-	// The SNAT address is another one now: answers to the old one find no line, and the port may be given
-	// out again for the new one.
-	const auto answered = table_.find(nw_inbound_tuple(&out, memory_.config));
-	if (!answered || answered->index != pair.inbound)
-		return end(pair, out, NW_END_address_changed, now_ns);
-
 	if (policy_is_new(now_ns)) {
 		// Once its network is no longer internal, an egress rule could keep the flow open.
 		if ((out.zone & ~NW_ZONE_MASK) == NW_FLOW_INTERNAL &&
@@ -176,8 +171,11 @@ void Tracker::look_at_flow(Pair pair, const nw_flow_line &out, std::uint64_t now
 	}
 	if (routes_are_in_doubt(now_ns)) {
 		if (!(out.zone & NW_FLOW_HAIRPIN))
-			follow_route(pair.outbound, out, out.remote, wrong_side_of_remote(out));
-		follow_route(pair.inbound, in, out.inside, NW_SIDE_OUTSIDE);
+			follow_route(pair.outbound, out,
+				     routes().towards_remote(out, routes().port_of(out.next_hop)),
+				     wrong_side_of_remote(out));
+		follow_route(pair.inbound, in, next_hops_.resolve(model::from_abi(out.inside)),
+			     NW_SIDE_OUTSIDE);
 	}
 	if (observer_ && follow_lease(pair, out, in, now_ns))
 		return;
@@ -196,6 +194,15 @@ void Tracker::look_at_flow(Pair pair, const nw_flow_line &out, std::uint64_t now
 					  << NW_TICK_SHIFT;
 	wheel_.schedule(pair.outbound,
 			std::min(deadline_ns, now_ns + (should_end_early ? tick_ns : longest_look_ns)));
+}
+
+// After a change of the SNAT address, answers to the old one find no entry, and the port may be given out
+// again for the new one.
+bool Tracker::has_lost_address(Pair pair, const nw_flow_line &out, std::uint64_t now_ns)
+{
+	const auto answered = table_.find(nw_inbound_tuple(&out, memory_.config));
+	return !answered || answered->index != pair.inbound ||
+	       (routes_are_in_doubt(now_ns) && routes().has_lost_uplink(out));
 }
 
 // Returns true if the peer decides when this flow ends.
@@ -244,11 +251,10 @@ bool Tracker::routes_are_in_doubt(std::uint64_t now_ns)
 }
 
 // A new next hop counts once it is resolved and on the right side; until then the old one is no worse.
-void Tracker::follow_route(std::uint32_t index, const nw_flow_line &line, const nw_address &towards,
+void Tracker::follow_route(std::uint32_t index, const nw_flow_line &line, std::uint16_t next_hop,
 			   nw_side wrong_side)
 {
-	const std::uint16_t next_hop = next_hops_.resolve(model::from_abi(towards));
-	if (next_hop == line.next_hop || usable_hop(next_hop, wrong_side, 0).verdict != NW_UNDECIDED)
+	if (next_hop == line.next_hop || routes().check(next_hop, wrong_side, 0).verdict != NW_UNDECIDED)
 		return;
 	if (!next_hops_.hold(next_hop))
 		return;
@@ -272,7 +278,8 @@ void Tracker::end(Pair pair, const nw_flow_line &out, nw_end_reason reason, std:
 	traffic.details.age_ms = notes_.age_ms(pair.outbound, now_ns);
 	traffic.details.idle_ms = std::min(static_cast<std::uint32_t>(idle_ticks * tick_ns / 1'000'000),
 					   traffic.details.age_ms);
-	if (reason == NW_END_address_changed && out.external != NW_NOT_TRANSLATED)
+	if (reason == NW_END_address_changed && out.external != NW_NOT_TRANSLATED &&
+	    !table_.find(nw_inbound_tuple(&out, memory_.config)))
 		traffic.details.external_be = sweep_.former_address_be(out.external);
 	admission_.remove(pair.inbound, out, now_ns);
 	if (out.next_hop != 0)

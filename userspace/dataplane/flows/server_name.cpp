@@ -89,7 +89,7 @@ bool Tracker::allows_nameless(Visit &visit, const nw_flow_line &line)
 	if (allows(decision) || !has_flag(decision, NW_DECISION_DENIES_NAME))
 		return decision != nullptr;
 	nw_report(&passage, &tuple, NW_EVENT_denied, NW_VERDICT_denied_by_rule, 0);
-	visit.is_rejected = nw_rejects(passage.generation, passage.decision);
+	visit.is_rejected = nw_has_option(passage.generation, passage.decision, NW_GATEWAY_REJECTS);
 	visit.passage.was_evaluated = false; // XDP has not applied the rate limit of rejects.
 	return false;
 }
@@ -203,7 +203,8 @@ bool Tracker::may_name(Visit &visit, const nw_flow_line &line, std::uint32_t ind
 	const NameKind kind = name.empty() ? NameKind::unreadable : NameKind::named;
 	const nw_decision *decision = decision_for(line, {kind, name}, passage);
 	const bool passes = allows(decision);
-	visit.is_rejected = decision && !passes && nw_rejects(passage.generation, passage.decision);
+	visit.is_rejected = decision && !passes &&
+			    nw_has_option(passage.generation, passage.decision, NW_GATEWAY_REJECTS);
 	(passes ? allowed_names_ : denied_names_).fetch_add(1, std::memory_order_relaxed);
 	if (!has_flag(decision, NW_DECISION_DENIES_NAME)) {
 		const bool is_loose = passes && decision->grant_set == NW_GRANT_SET_LOOSE;

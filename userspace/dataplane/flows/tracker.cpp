@@ -194,7 +194,7 @@ Outcome Tracker::meet(Visit &visit, const nw_handoff *handoff)
 			NW_BE16(static_cast<__u16>(passage.packet.icmp_type << 8 | passage.packet.icmp_code));
 		verdict = nw_own_address(&passage);
 		if (verdict == NW_UNDECIDED)
-			verdict = nw_may_begin(&passage.packet);
+			verdict = nw_may_begin_by_rule(&passage);
 	} else {
 		verdict = nw_handle_miss(&passage);
 	}
@@ -206,6 +206,15 @@ Outcome Tracker::meet(Visit &visit, const nw_handoff *handoff)
 	    nw_may_begin(&passage.packet) != NW_VERDICT_dropped_ttl)
 		inspector_->refuse(passage.packet,
 				   static_cast<std::uint8_t>(passage.port - memory_.config->port));
+	if (nw_may_be_asymmetric(&passage, verdict) &&
+	    is_internal(memory_, passage.generation, passage.packet.tuple.destination)) {
+		nw_tuple request =
+			passage.packet.tuple; // One finding then covers all connections to a service.
+		std::swap(request.source, request.destination);
+		std::swap(request.source_port_be, request.destination_port_be);
+		nw_report(&passage, &request, NW_EVENT_denied, NW_VERDICT_dropped_asymmetric, 0);
+		return {NW_VERDICT_dropped_asymmetric};
+	}
 	visit.is_rejected = nw_is_refused(&passage, verdict);
 	if (verdict == NW_VERDICT_dropped_own_address && starts_hairpin(visit))
 		verdict = nw_may_begin(&passage.packet);

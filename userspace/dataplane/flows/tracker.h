@@ -78,6 +78,16 @@ public:
 	// Index of the next hop towards an address; its resolution is started if need be (until it is
 	// done, its mtu_bytes is 0). 0: there is no route, or no room.
 	virtual std::uint16_t resolve(const Address &address) = 0;
+	// The same among the routes through one port.
+	virtual std::uint16_t resolve_through(const Address & /*address*/, std::uint8_t /*port*/)
+	{
+		return 0;
+	}
+	// Whether the next hop is that host itself, and no router.
+	[[nodiscard]] virtual bool is_direct(std::uint16_t /*index*/, const Address & /*address*/) const
+	{
+		return false;
+	}
 
 	// A flow line begins or ceases to use an index, which stays what it is meanwhile. False: the index
 	// means nothing (a line from a former life).
@@ -136,6 +146,7 @@ struct TrackerStatus {
 };
 
 class FlowInspector;
+struct FlowRoutes;
 
 class Tracker {
 public:
@@ -229,10 +240,10 @@ private:
 	[[nodiscard]] IcmpError answer_to(Visit &visit, nw_verdict verdict);
 	[[nodiscard]] bool comes_from_inside(Visit &visit);
 	[[nodiscard]] bool proves_itself(const Visit &visit, const nw_handoff &handoff) const;
-	[[nodiscard]] nw_verdict claim(const Admission::Request &request);
+	[[nodiscard]] nw_verdict claim(const Admission::Request &request, const Route &route);
 	[[nodiscard]] Outcome choose_route(Visit &visit, const nw_flow_line &line, Route &route);
-	[[nodiscard]] Outcome usable_hop(std::uint16_t index, nw_side wrong_side,
-					 std::uint16_t ip_bytes) const;
+	[[nodiscard]] FlowRoutes routes() const;
+	[[nodiscard]] Outcome forward_echo_reply(Visit &visit);
 	[[nodiscard]] std::optional<Pair> publish(const nw_flow_line &flow, const Route &route,
 						  std::uint64_t now_ns);
 
@@ -246,9 +257,10 @@ private:
 	void look_at(std::uint32_t index, std::uint64_t now_ns);
 	void look_at_flow(Pair pair, const nw_flow_line &out, std::uint64_t now_ns);
 	[[nodiscard]] bool routes_are_in_doubt(std::uint64_t now_ns);
-	void follow_route(std::uint32_t index, const nw_flow_line &line, const nw_address &towards,
+	void follow_route(std::uint32_t index, const nw_flow_line &line, std::uint16_t next_hop,
 			  nw_side wrong_side);
 	void end(Pair pair, const nw_flow_line &out, nw_end_reason reason, std::uint64_t now_ns);
+	[[nodiscard]] bool has_lost_address(Pair pair, const nw_flow_line &out, std::uint64_t now_ns);
 	void deny(std::uint32_t index, std::uint64_t now_ns);
 	void evict(std::uint32_t outbound, std::uint64_t now_ns);
 	void track(Pair pair, std::uint64_t now_ns);

@@ -113,7 +113,7 @@ void Resets::provoke(const TcpFlow &flow)
 void Resets::send(const TcpFlow &flow, bool to_server, const nw_wire_tcp &tcp, std::string payload)
 {
 	const auto hop = flows_.next_hop(to_server ? flow.out : flow.in);
-	if (!hop)
+	if (!hop || (to_server && !flows_.gets_replies(flow)))
 		return;
 	Segment segment{
 		.tuple = reversed(to_server ? nw_inbound_tuple(&flow.out, &flows_.config()) : flow.tuple()),

@@ -76,6 +76,16 @@ Result<Map> Map::open(const std::string &path, std::size_t value_bytes, Access a
 			 error == ENOENT ? "there is no such map: start neuwerkd first" : bpf_error(error)));
 }
 
+Result<Map> Map::open_extended(const std::string &path, std::size_t value_bytes, Access access)
+{
+	bpf_map_info info{};
+	__u32 info_bytes = sizeof(info);
+	if (const Fd fd(bpf_obj_get(path.c_str()));
+	    fd && bpf_obj_get_info_by_fd(fd.get(), &info, &info_bytes) == 0)
+		value_bytes = std::min<std::size_t>(value_bytes, info.value_size);
+	return open(path, value_bytes, access);
+}
+
 Result<PinnedMaps> PinnedMaps::open(const std::string &directory, MapUser user)
 {
 	PinnedMaps maps;

@@ -56,6 +56,10 @@ public:
 					       Access access = Access::write);
 	[[nodiscard]] static Result<Map> open(const std::string &path, std::size_t value_bytes = 0,
 					      Access access = Access::write);
+	// Also accepts the shorter value of an earlier version, in a map with one element. The rest of its
+	// last page reads as zeros.
+	[[nodiscard]] static Result<Map> open_extended(const std::string &path, std::size_t value_bytes,
+						       Access access);
 
 	[[nodiscard]] int fd() const
 	{

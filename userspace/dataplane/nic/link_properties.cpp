@@ -73,6 +73,20 @@ std::optional<XdpFeatures> xdp_features(std::uint32_t index)
 			   .transmits_multi_buffer = (*bits & feature_transmit_buffers) != 0};
 }
 
+std::optional<Vlan> vlan_of(const std::string &interface)
+{
+	std::optional<Vlan> found;
+	(void)netlink::ask(netlink::link_request(RTM_GETLINK, interface), [&](const netlink::Message &link) {
+		const auto attributes = link.attributes<ifinfomsg>();
+		const netlink::Attributes info{attributes.payload(IFLA_LINKINFO)},
+			data{info.payload(IFLA_INFO_DATA)};
+		if (info.text(IFLA_INFO_KIND) == "vlan" && !attributes.find(IFLA_LINK_NETNSID))
+			found = {attributes.u32(IFLA_LINK),
+				 data.get<std::uint16_t>(IFLA_VLAN_ID).value_or(0)};
+	});
+	return found;
+}
+
 std::string shaper_of(std::uint32_t index)
 {
 	static constexpr std::string_view shapers[] = {"cake", "cbq", "hfsc", "htb", "netem", "tbf"};

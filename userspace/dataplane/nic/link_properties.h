@@ -17,6 +17,8 @@ namespace neuwerk::dataplane {
 // below a VLAN or macvlan. Not for a veth, which names its peer as its lower interface.
 [[nodiscard]] std::vector<std::string> lower_interfaces(std::uint32_t index);
 
+[[nodiscard]] std::optional<Vlan> vlan_of(const std::string &interface);
+
 // Returns the kind of a qdisc that limits the egress rate, or an empty string.
 [[nodiscard]] std::string shaper_of(std::uint32_t index);
 

@@ -154,6 +154,7 @@ void inspect_stacking(Nic &nic)
 	if (nic.driver == "veth") // It names its peer as its lower interface.
 		return;
 	nic.lower = lower_interfaces(nic.index);
+	nic.vlan_of = vlan_of(nic.name);
 	constexpr std::array<std::string_view, 5> stacked_drivers = {"bonding", "team", "bridge", "macvlan",
 								     "802.1Q VLAN Support"};
 	nic.is_stacked = !nic.lower.empty() || std::ranges::count(stacked_drivers, nic.driver) > 0;
@@ -198,8 +199,10 @@ std::optional<Nic> inspect_nic(const std::string &name, const std::optional<Nic>
 	Nic nic = is_known ? *known : Nic{.name = name, .index = index, .mtu_bytes = mtu_bytes};
 	if (!device.call(SIOCGIFHWADDR))
 		return {};
-	nic.is_ethernet = device.request.ifr_hwaddr.sa_family == ARPHRD_ETHER;
-	std::memcpy(nic.mac.data(), device.request.ifr_hwaddr.sa_data, nic.mac.size());
+	const auto link_type = device.request.ifr_hwaddr.sa_family;
+	nic.is_ethernet = link_type == ARPHRD_ETHER;
+	if (nic.is_ethernet)
+		std::memcpy(nic.mac.data(), device.request.ifr_hwaddr.sa_data, nic.mac.size());
 	nic.is_running = device.call(SIOCGIFFLAGS) && (device.request.ifr_flags & IFF_RUNNING) != 0;
 	const Features features = read_features(device);
 	nic.lro = offload_in(features, setting_lro);
@@ -209,7 +212,9 @@ std::optional<Nic> inspect_nic(const std::string &name, const std::optional<Nic>
 	const ethtool_channels channels = read_channels(device);
 	nic.channels = {channels.rx_count, channels.tx_count, channels.combined_count};
 	nic.channels_max = {channels.max_rx, channels.max_tx, channels.max_combined};
-	nic.shaper = shaper_of(index);
+	if (!nic.is_stacked) // It needs generic mode anyway, and the kernel lists the qdiscs of all
+			     // interfaces.
+		nic.shaper = shaper_of(index);
 	if (is_known && nic.driver == "veth" &&
 	    nic.is_running) // Its features follow the settings of its peer.
 		if (const auto xdp = xdp_features(index))
@@ -219,6 +224,10 @@ std::optional<Nic> inspect_nic(const std::string &name, const std::optional<Nic>
 			nic.driver = driver.driver;
 		nic.xdp = xdp_features(index);
 		inspect_stacking(nic);
+		// Other tunnels keep an outer header in front of the packet.
+		nic.is_layer3 =
+			link_type == ARPHRD_PPP ||
+			(link_type == ARPHRD_NONE && (nic.driver == "tun" || nic.driver == "wireguard"));
 	}
 	return nic;
 }

@@ -35,6 +35,11 @@ struct XdpFeatures {
 	bool transmits = false, transmits_multi_buffer = false;
 };
 
+struct Vlan {
+	std::uint32_t parent_index;
+	std::uint16_t id;
+};
+
 struct Nic {
 	std::string name;
 	std::uint32_t index = 0;
@@ -54,6 +59,8 @@ struct Nic {
 		{};                      // those of them on which LRO is on and can be turned off
 	std::string native_failure = {}; // why an earlier attempt at native mode failed
 	std::string shaper = {};         // the kind of a qdisc that limits the rate, such as "tbf"
+	bool is_layer3 = false;          // WireGuard, tun or PPP
+	std::optional<Vlan> vlan_of = {};
 };
 
 // Returns nothing if the interface does not exist. The driver, `xdp` and the stacking are expensive to

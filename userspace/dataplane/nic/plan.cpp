@@ -38,6 +38,8 @@ std::string native_drawback(const Nic &nic)
 // Returns why the port needs generic mode, as the rest of a sentence about it, or an empty string.
 std::string native_obstacle(const Nic &nic, PortMode mode)
 {
+	if (nic.is_layer3)
+		return "has no Ethernet header";
 	if (nic.vlan == Offload::fixed_on || nic.service_vlan == Offload::fixed_on)
 		return "always removes VLAN tags, so XDP cannot see them";
 	if (nic.lro == Offload::fixed_on || nic.hardware_gro == Offload::fixed_on)
@@ -66,6 +68,9 @@ Plan choose_mode(std::span<const PortSpec> ports, std::span<const std::optional<
 	if (const auto port = std::ranges::find(ports, PortMode::generic, &PortSpec::mode);
 	    port != ports.end())
 		return {.is_generic = true, .reason = text(port->interface, " has `mode: generic`")};
+	if (ports.size() > NW_NATIVE_PORT_LIMIT)
+		return {.is_generic = true,
+			.reason = text("there are more than ", int{NW_NATIVE_PORT_LIMIT}, " data ports")};
 	for (std::size_t i = 0; i < ports.size(); i++) {
 		const auto &nic = nics[i];
 		if (const std::string obstacle = nic ? native_obstacle(*nic, ports[i].mode) : "";
@@ -116,8 +121,9 @@ void lower_mtu(PortPlan &plan, const Nic &nic, std::uint32_t mtu_bytes, std::str
 PortPlan plan_port(const Nic &nic, bool is_generic, std::uint32_t separate_limit)
 {
 	PortPlan plan;
-	if (!nic.is_ethernet) {
-		plan.problem = text("interface ", nic.name, ": a data port must be an Ethernet interface");
+	if (!nic.is_ethernet && !nic.is_layer3) {
+		plan.problem = text("interface ", nic.name,
+				    ": a data port must be an Ethernet, WireGuard, tun or PPP interface");
 		return plan;
 	}
 	// The kernel cannot always split a packet again that LRO has merged.
@@ -145,14 +151,24 @@ PortPlan plan_port(const Nic &nic, bool is_generic, std::uint32_t separate_limit
 	return plan;
 }
 
+std::uint32_t trunk_tag_of(const Vlan &vlan, std::span<const std::optional<Nic>> nics)
+{
+	const auto parent = std::ranges::find_if(
+		nics, [&](const auto &nic) { return nic && nic->index == vlan.parent_index; });
+	return parent == nics.end() ? 0 : NW_TRUNK_TAG(parent - nics.begin(), vlan.id);
+}
+
 } // namespace
 
 Plan plan_ports(std::span<const PortSpec> ports, std::span<const std::optional<Nic>> nics)
 {
 	Plan plan = choose_mode(ports, nics);
 	const std::uint32_t separate_limit = separate_queue_limit(nics);
-	for (const auto &nic : nics)
+	for (const auto &nic : nics) {
 		plan.ports.push_back(nic ? plan_port(*nic, plan.is_generic, separate_limit) : PortPlan{});
+		if (nic && nic->vlan_of)
+			plan.ports.back().trunk_tag = trunk_tag_of(*nic->vlan_of, nics);
+	}
 	return plan;
 }
 
@@ -199,7 +215,8 @@ PortReport survey_ports(std::span<const PortSpec> ports)
 		if (const auto free = plan.is_generic ? check_tc_priority(nic->index) : Result<>(); !free)
 			report.problems.push_back(text("interface ", nic->name, ": ", free.error().what));
 		for (const PortSpec &other : ports)
-			if (std::ranges::count(nic->lower, other.interface) != 0)
+			if (plan.ports[i].trunk_tag == 0 &&
+			    std::ranges::count(nic->lower, other.interface) != 0)
 				report.problems.push_back(text(
 					"interface ", nic->name, " receives through the data port ",
 					other.interface, ", which drops its packets: use only one of them"));

@@ -18,6 +18,7 @@ struct PortPlan {
 	std::string mtu_warning = {};    // set if the changes lower the MTU
 	std::string native_warning = {}; // set if native mode is configured where it does harm
 	bool is_multi_buffer = false;
+	std::uint32_t trunk_tag = 0; // as in nw_config
 };
 
 // All ports share one mode, because a driver can redirect a frame only to a driver with native XDP.

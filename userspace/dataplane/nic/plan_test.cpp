@@ -80,7 +80,8 @@ TEST_CASE_FIXTURE(TwoPorts, "an interface without Ethernet is left as it is")
 	other.is_ethernet = false;
 	other.lro = Offload::on;
 	CHECK(plan().ports[0].problem.empty());
-	CHECK(plan().ports[1].problem == "interface out: a data port must be an Ethernet interface");
+	CHECK(plan().ports[1].problem ==
+	      "interface out: a data port must be an Ethernet, WireGuard, tun or PPP interface");
 	CHECK(plan().ports[1].changes.empty());
 }
 

@@ -427,11 +427,11 @@ Result<std::vector<DataPorts>> DataPorts::start(std::span<const std::string> int
 		       " of them with zero copy; workers: ", workers.size()));
 	std::vector<WatchedPort> watched;
 	for (std::size_t i = 0; i < interfaces.size(); i++) {
-		if (interfaces[i].empty())
+		if (interfaces[i].empty() && !(flags[i] & NW_PORT_LAYER3))
 			continue;
 		std::size_t queue_count = 0;
 		for (DataPorts &worker : workers) {
-			auto socket = PacketSocket::open(config.port[i].ifindex);
+			auto socket = PacketSocket::open(config.port[i]);
 			if (!socket)
 				return tl::unexpected(socket.error());
 			worker.ports_[i].socket = std::move(*socket);

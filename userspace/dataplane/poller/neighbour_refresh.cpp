@@ -58,9 +58,11 @@ void NextHopTable::doubt_everything()
 
 void NextHopTable::look()
 {
-	for (std::uint8_t port = 0; port < config_.port_count; port++)
+	for (std::uint8_t port = 0; port < config_.port_count; port++) {
+		follow_layer3_port(port);
 		if (std::exchange(ports_[port].is_doubted, false))
 			read_link(ports_[port]);
+	}
 	for (std::size_t i = 0; i < reads_per_look && !doubted_.empty(); i++) {
 		const std::uint16_t index = doubted_.back();
 		doubted_.pop_back();
@@ -106,6 +108,8 @@ void NextHopTable::read(std::uint16_t index)
 {
 	const Neighbour neighbour = neighbour_of(index);
 	const bool is_up = ports_[hops_[index].port].link.is_up;
+	if (is_up && is_layer3(hops_[index].port))
+		return find(index, {});
 	const auto known = is_up ? kernel_.neighbour(neighbour) : std::nullopt;
 	if (!known)
 		return lose(index);

@@ -50,6 +50,17 @@ bool apply_notification(const netlink::Message &message, NextHopTable &table)
 	}
 }
 
+std::optional<Neighbour> first_hop(netlink::Socket &socket, const netlink::Request &lookup,
+				   const Address &destination)
+{
+	std::optional<Neighbour> next;
+	socket.ask(lookup, [&](const netlink::Message &route) {
+		if (const auto hop = netlink::next_hop_of(route); hop && hop->ifindex != 0)
+			next = {hop->ifindex, hop->gateway.is_unspecified() ? destination : hop->gateway};
+	});
+	return next;
+}
+
 constexpr unsigned group_bit(unsigned group)
 {
 	return 1u << (group - 1);
@@ -98,12 +109,21 @@ Result<std::unique_ptr<Netlink>> Netlink::open(Fd helper)
 
 std::optional<Neighbour> Netlink::route(const Address &destination)
 {
-	std::optional<Neighbour> next;
-	sockets_->questions.ask(netlink::route_lookup(destination), [&](const netlink::Message &route) {
-		if (const auto hop = netlink::next_hop_of(route); hop && hop->ifindex != 0)
-			next = {hop->ifindex, hop->gateway.is_unspecified() ? destination : hop->gateway};
-	});
-	return next;
+	return first_hop(sockets_->questions, netlink::route_lookup(destination), destination);
+}
+
+// Without a route, IPv4 assumes that the destination is on the link. RTM_F_FIB_MATCH fails instead.
+std::optional<Neighbour> Netlink::route_through(const Address &destination, std::uint32_t ifindex,
+						const Address &source)
+{
+	const auto request = [&](unsigned flags) {
+		netlink::Request made = netlink::route_lookup(destination, flags).put(RTA_OIF, ifindex);
+		return source.is_unspecified() ? made : made.put(RTA_SRC, source);
+	};
+	if (sockets_->questions.ask(request(RTM_F_FIB_MATCH), [](const netlink::Message &) {}) == 0)
+		return first_hop(sockets_->questions, request(0), destination);
+	// The standby of a pair does not have the source address.
+	return source.is_unspecified() ? std::nullopt : route_through(destination, ifindex, {});
 }
 
 Address Netlink::source_towards(const Address &destination)
@@ -133,9 +153,9 @@ std::optional<Link> Netlink::link(std::uint32_t ifindex)
 	sockets_->questions.ask(request, [&](const netlink::Message &message) {
 		const auto attributes = message.attributes<ifinfomsg>();
 		const bool is_up = message.body<ifinfomsg>().ifi_flags & IFF_UP;
-		if (const auto mac = attributes.get<Mac>(IFLA_ADDRESS))
-			known = {*mac, static_cast<std::uint16_t>(std::min(attributes.u32(IFLA_MTU), 65535u)),
-				 is_up && attributes.get<std::uint8_t>(IFLA_CARRIER).value_or(1) != 0};
+		known = {attributes.get<Mac>(IFLA_ADDRESS).value_or(Mac()),
+			 static_cast<std::uint16_t>(std::min(attributes.u32(IFLA_MTU), 65535u)),
+			 is_up && attributes.get<std::uint8_t>(IFLA_CARRIER).value_or(1) != 0};
 	});
 	return known;
 }

@@ -20,6 +20,8 @@ public:
 	~Netlink() override;
 
 	std::optional<Neighbour> route(const Address &destination) override;
+	std::optional<Neighbour> route_through(const Address &destination, std::uint32_t ifindex,
+					       const Address &source) override;
 	Address source_towards(const Address &destination) override;
 	std::optional<KnownNeighbour> neighbour(Neighbour neighbour) override;
 	std::optional<Link> link(std::uint32_t ifindex) override;

@@ -14,6 +14,8 @@ namespace {
 
 constexpr std::uint64_t idle_limit_ns = 300'000'000'000;
 constexpr int tidy_entries = 256; // per call
+// A layer-3 port has one next hop, under this address.
+constexpr Address tunnel_peer = ipv4(0xffffffff);
 
 std::uint32_t hash_of(Neighbour neighbour)
 {
@@ -71,7 +73,7 @@ void NextHopTable::adopt()
 bool NextHopTable::has_lost_port() const
 {
 	for (std::uint8_t port = 0; port < config_.port_count; port++)
-		if (config_.port[port].ifindex != ports_[port].ifindex)
+		if (config_.port[port].ifindex != ports_[port].ifindex && !is_layer3(port))
 			return true;
 	return false;
 }
@@ -84,18 +86,55 @@ std::optional<std::uint8_t> NextHopTable::port_of(std::uint32_t ifindex) const
 	return {};
 }
 
+// A redial creates the interface again. Its next hop keeps the index, so its flows continue.
+void NextHopTable::follow_layer3_port(std::uint8_t port)
+{
+	const std::uint32_t ifindex = nw_load(&config_.port[port].ifindex);
+	if (!is_layer3(port) || ifindex == ports_[port].ifindex)
+		return;
+	if (const std::uint16_t index = slots_[slot_of({ports_[port].ifindex, tunnel_peer})]) {
+		const Use use = uses_[index];
+		nw_next_hop hop = hops_[index];
+		hop.ifindex = ifindex;
+		unname(index);
+		set(index, hop);
+		name(index);
+		uses_[index] = use;
+	}
+	ports_[port].ifindex = ifindex;
+	ports_[port].is_doubted = true;
+	on_routes_changed();
+}
+
+std::optional<Neighbour> NextHopTable::route(const Address &address, std::uint8_t port)
+{
+	if (port == any_port)
+		return kernel_.route(address);
+	if (is_layer3(port))
+		return Neighbour{ports_[port].ifindex, tunnel_peer};
+	const int external = std::countr_one(config_.port[port].foreign_externals);
+	const bool has_source = address.is_ipv4() && external < config_.external_count;
+	return kernel_.route_through(address, ports_[port].ifindex,
+				     has_source ? model::from_abi(config_.external[external]) : Address());
+}
+
 std::uint16_t NextHopTable::resolve(const Address &address)
 {
-	Cached &cached = cache_[hash_of({0, address}) % cache_lines];
-	if (cached.index == 0 || cached.address != address) {
+	return resolve_through(address, any_port);
+}
+
+std::uint16_t NextHopTable::resolve_through(const Address &address, std::uint8_t port)
+{
+	Cached &cached = cache_[hash_of({port, address}) % cache_lines];
+	if (cached.index == 0 || cached.address != address || cached.port != port) {
 		has_met_ipv6_ |= !address.is_ipv4();
-		const auto neighbour = kernel_.route(address);
+		const auto neighbour = route(address, port);
 		const std::uint16_t index = neighbour ? index_of(*neighbour) : 0;
 		if (index == 0)
 			return 0;
 		has_met_ipv6_ |= !neighbour->address.is_ipv4(); // an IPv4 route may have an IPv6 gateway
 		uses_[index].is_gateway |= neighbour->address != address;
-		cached = {address, index};
+		cached = {address, index, port};
 	}
 	if (hops_[cached.index].mtu_bytes == 0)
 		want(cached.index);
@@ -107,6 +146,8 @@ std::uint16_t NextHopTable::index_of(Neighbour neighbour)
 	const auto port = port_of(neighbour.ifindex);
 	if (!port || neighbour.address.is_unspecified())
 		return 0;
+	if (is_layer3(*port))
+		neighbour.address = tunnel_peer;
 	if (const std::uint16_t known = slots_[slot_of(neighbour)])
 		return known;
 	if (free_.empty())

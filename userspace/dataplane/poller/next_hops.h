@@ -49,6 +49,12 @@ public:
 	virtual ~Kernel() = default;
 	// Who gets a packet for this address; empty: nobody, or the kernel refuses it.
 	virtual std::optional<Neighbour> route(const Address &destination) = 0;
+	// The same through one interface. Routing rules may select by `source`, unless it is unspecified.
+	virtual std::optional<Neighbour> route_through(const Address & /*destination*/,
+						       std::uint32_t /*ifindex*/, const Address & /*source*/)
+	{
+		return {};
+	}
 	// What this host would send to that address from; unspecified: nothing goes there.
 	virtual Address source_towards(const Address &destination)
 	{
@@ -86,6 +92,11 @@ public:
 		     const nw_config &config, Kernel &kernel);
 
 	std::uint16_t resolve(const Address &address) override;
+	std::uint16_t resolve_through(const Address &address, std::uint8_t port) override;
+	[[nodiscard]] bool is_direct(std::uint16_t index, const Address &address) const override
+	{
+		return neighbour_of(index).address == address;
+	}
 	bool hold(std::uint16_t index) override;
 	void release(std::uint16_t index) override;
 	Address source_towards(const Address &address) override
@@ -133,6 +144,7 @@ public:
 private:
 	static constexpr std::uint32_t slot_count = 2 * NW_NEXT_HOP_LIMIT;
 	static constexpr std::uint32_t cache_lines = 4096;
+	static constexpr std::uint8_t any_port = NW_PORT_LIMIT;
 	struct Use {
 		std::uint32_t holders = 0;
 		std::uint8_t asks_left = 0; // while there are no holders
@@ -148,6 +160,7 @@ private:
 	struct Cached {
 		Address address;
 		std::uint16_t index = 0; // 0: empty
+		std::uint8_t port = any_port;
 	};
 	struct PortState {
 		std::uint32_t ifindex = 0;
@@ -156,6 +169,12 @@ private:
 	};
 
 	void adopt();
+	[[nodiscard]] bool is_layer3(std::uint8_t port) const
+	{
+		return config_.port[port].flags & NW_PORT_LAYER3;
+	}
+	void follow_layer3_port(std::uint8_t port);
+	[[nodiscard]] std::optional<Neighbour> route(const Address &address, std::uint8_t port);
 	[[nodiscard]] std::optional<std::uint8_t> port_of(std::uint32_t ifindex) const;
 	[[nodiscard]] std::uint16_t index_of(Neighbour neighbour);
 	[[nodiscard]] Neighbour neighbour_of(std::uint16_t index) const;

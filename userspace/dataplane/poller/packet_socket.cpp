@@ -19,11 +19,14 @@ constexpr int send_buffer_bytes = 4 << 20;
 
 } // namespace
 
-Result<PacketSocket> PacketSocket::open(std::uint32_t ifindex)
+Result<PacketSocket> PacketSocket::open(const nw_port &port)
 {
 	PacketSocket made;
-	made.ifindex_ = ifindex;
-	made.socket_ = Fd(socket(AF_PACKET, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+	const bool is_layer3 = port.flags & NW_PORT_LAYER3;
+	made.port_ = &port;
+	made.skipped_bytes_ = is_layer3 ? NW_ETHERNET_BYTES : 0;
+	made.socket_ =
+		Fd(socket(AF_PACKET, (is_layer3 ? SOCK_DGRAM : SOCK_RAW) | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
 	if (!made.socket_)
 		return fail(ErrorKind::unavailable,
 			    text("cannot open a packet socket: ", std::strerror(errno)));
@@ -40,7 +43,8 @@ bool PacketSocket::send(std::span<const std::uint8_t> frame) const
 	const sockaddr_ll address{
 		.sll_family = AF_PACKET,
 		.sll_protocol = reinterpret_cast<const nw_wire_ethernet *>(frame.data())->ethertype_be,
-		.sll_ifindex = static_cast<int>(ifindex_)};
+		.sll_ifindex = static_cast<int>(__atomic_load_n(&port_->ifindex, __ATOMIC_RELAXED))};
+	frame = frame.subspan(skipped_bytes_);
 	return sendto(socket_.get(), frame.data(), frame.size(), 0,
 		      reinterpret_cast<const sockaddr *>(&address), sizeof(address)) > 0;
 }

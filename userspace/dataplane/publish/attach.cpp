@@ -56,16 +56,20 @@ Result<> remove_link(const std::string &path)
 	return {};
 }
 
-// The interface may have been renamed, so its filter is also found by the id of the program.
-Result<> remove_filter(const std::string &path, const std::string &interface)
+// The interface may have been renamed, so its filter is also found by the id of the program. The other
+// ports share that program, but have their own pins.
+Result<> remove_filter(const std::string &directory, const std::string &interface)
 {
+	const std::string path = pin_path(directory, tc_prefix, interface);
 	const std::uint32_t id = info_of<bpf_prog_info>(Fd(bpf_obj_get(path.c_str()))).id;
 	if (id == 0)
 		return {};
 	const std::unique_ptr<struct if_nameindex, void (*)(struct if_nameindex *)> all(if_nameindex(),
 											if_freenameindex);
 	for (const auto *each = all.get(); each && each->if_name; each++)
-		if (each->if_name == interface || tc_program_id(each->if_index) == id)
+		if (each->if_name == interface ||
+		    (access(pin_path(directory, tc_prefix, each->if_name).c_str(), F_OK) != 0 &&
+		     tc_program_id(each->if_index) == id))
 			if (auto detached = detach_tc_program(each->if_index); !detached)
 				return detached;
 	unlink(path.c_str());
@@ -138,9 +142,9 @@ Result<Attached> attach_native(const std::string &directory, const Nic &nic, con
 	const Fd link(bpf_link_create(program.get(), static_cast<int>(nic.index), BPF_XDP, &options));
 	if (!link)
 		return attach_failure(nic, errno);
-	return pin(link, path)
-		.and_then([&] { return remove_filter(pin_path(directory, tc_prefix, nic.name), nic.name); })
-		.map([&] { return attached; });
+	return pin(link, path).and_then([&] { return remove_filter(directory, nic.name); }).map([&] {
+		return attached;
+	});
 }
 
 Result<Attached> attach_generic(const std::string &directory, const Nic &nic, const Fd &program)
@@ -178,7 +182,7 @@ Result<> detach_all_except(const std::string &directory, std::span<const PortSpe
 		if (name.starts_with(link_prefix))
 			removed = remove_link(entry.path());
 		else if (name.starts_with(tc_prefix))
-			removed = remove_filter(entry.path(), interface);
+			removed = remove_filter(directory, interface);
 		if (!removed)
 			return removed;
 	}

@@ -21,7 +21,7 @@ nw_set_membership pinned_sets_of(const PinnedMaps &maps, const Address &client)
 
 } // namespace
 
-std::optional<Address> external_address_of(const PinnedMaps &maps, const Address &client)
+std::optional<Address> external_address_of(const PinnedMaps &maps, const Address &client, std::uint8_t uplink)
 {
 	const nw_address source = model::to_abi(client);
 	const nw_set_membership membership = pinned_sets_of(maps, client);
@@ -31,7 +31,7 @@ std::optional<Address> external_address_of(const PinnedMaps &maps, const Address
 				     .gateways = maps.gateway_policy.elements<nw_gateway_policy>(),
 				     .nat = maps.nat_config.as<nw_nat_config>(),
 				     .only_membership = &membership};
-	const auto index = external_of(memory, source);
+	const auto index = external_of(memory, source, uplink);
 	return index ? std::optional(model::from_abi(memory.config->external[*index])) : std::nullopt;
 }
 

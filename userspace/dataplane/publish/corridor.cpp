@@ -199,7 +199,8 @@ Result<> Corridor::configure(const Settings &settings)
 	config->timeouts = settings.timeouts;
 	set_host_services(settings.host_services, *config, *state_->maps.host_rules.as<nw_host_rules>());
 	set_external_addresses(settings.external, settings.nat, *config,
-			       *state_->maps.nat_config.as<nw_nat_config>());
+			       *state_->maps.nat_config.as<nw_nat_config>(), settings.foreign_externals);
+	set_exempt_networks(settings.exempt, *config);
 	config->snat_mode = static_cast<__u8>(settings.snat_mode);
 	return {};
 }
@@ -260,7 +261,7 @@ SharedMemory Corridor::shared_memory() const
 	const PinnedMaps &maps = state_->maps;
 	return {maps.grants.elements<__u64>(), maps.config.as<nw_config>()->hash_seed,
 		[state = state_.get()] { return state->segments->lines(); }, &state_->address_sets,
-		[&maps](const Address &client) { return external_address_of(maps, client); }};
+		std::bind_front(external_address_of, std::cref(maps))};
 }
 
 PortTap *Corridor::tap()
@@ -283,7 +284,10 @@ Result<Explanation> Corridor::explain_on(std::uint32_t port, const model::Packet
 	if (!question.is_of_one_family())
 		return fail(ErrorKind::invalid_argument,
 			    "source and destination must both be IPv4 or both be IPv6");
-	const std::uint32_t ingress = port % NW_PORT_LIMIT;
+	// Only the side matters, and each further port would cost a run of the verifier.
+	const auto &ports = state_->spec.ports;
+	const auto ingress = static_cast<std::uint32_t>(
+		std::ranges::find(ports, ports[port % ports.size()].side, &PortSpec::side) - ports.begin());
 	std::array<std::uint8_t, 6> mac;
 	std::copy_n(state_->maps.config.as<nw_config>()->port[ingress].mac, mac.size(), mac.begin());
 	return explain_frame(frame_of(question, mac), ingress);

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "dataplane/maps/bpf_error.h"
+#include "dataplane/publish/map_conversion.h"
 
 #include "neuwerk.skel.h"
 
@@ -179,6 +180,8 @@ Result<> drop_other_version(const std::string &directory)
 	const std::uint32_t version = pinned_version(directory);
 	if (version == 0 || version == NW_ABI_VERSION)
 		return {};
+	if (version == 1)
+		return convert_version_1(directory);
 	log::warning(text("what is pinned in ", directory, " is of ABI version ", version,
 			  ", this is version ", NW_ABI_VERSION,
 			  ": it is replaced, and connections through this node must be re-established"));

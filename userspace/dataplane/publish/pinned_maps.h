@@ -24,7 +24,7 @@ namespace neuwerk::dataplane {
 [[nodiscard]] bool is_pin_of_ours(std::string_view name);
 
 // Unpins the maps of another ABI version. The programs that use them go on with them, and so enforce the last
-// policy, until they are exchanged; flows end with them.
+// policy, until they are exchanged; flows end with them. Those of version 1 are converted instead.
 [[nodiscard]] Result<> drop_other_version(const std::string &directory);
 
 // Another map like `flow_table`, in the place of whatever is pinned under this path.

@@ -33,8 +33,10 @@ void set_mac(nw_port &entry, const std::array<std::uint8_t, 6> &mac)
 	__atomic_store_n(reinterpret_cast<std::uint16_t *>(entry.mac + sizeof(head)), tail, __ATOMIC_RELEASE);
 }
 
-std::uint8_t flags_of(const PortSpec &port, bool is_generic)
+std::uint8_t flags_of(const PortSpec &port, const Nic &nic, bool is_generic)
 {
+	if (nic.is_layer3)
+		return NW_PORT_GENERIC | NW_PORT_LAYER3;
 	if (is_generic)
 		return NW_PORT_GENERIC;
 	return port.zero_copy ? NW_PORT_ZERO_COPY : 0;
@@ -44,6 +46,8 @@ std::uint8_t flags_of(const PortSpec &port, bool is_generic)
 Result<> set_redirect_target(const PinnedMaps &maps, std::uint32_t port, const std::string &name,
 			     std::uint32_t interface)
 {
+	if (port >= NW_NATIVE_PORT_LIMIT)
+		return {};
 	bpf_devmap_val target{};
 	if (bpf_map_lookup_elem(maps.tx_ports.fd(), &port, &target) == 0 && target.ifindex == interface)
 		return {};
@@ -53,6 +57,16 @@ Result<> set_redirect_target(const PinnedMaps &maps, std::uint32_t port, const s
 		return fail(ErrorKind::unavailable,
 			    "interface " + name + ": cannot be a redirect target: " + bpf_error(errno));
 	return {};
+}
+
+// An earlier configuration may have had the interface in another place.
+void publish_ifindex(nw_config &config, std::uint8_t port, std::uint32_t ifindex)
+{
+	std::atomic_ref(config.port[port].ifindex).store(ifindex, std::memory_order_release);
+	config.port_hint[ifindex % NW_PORT_HINTS] = port;
+	for (nw_port &other : config.port)
+		if (other.ifindex == ifindex && &other != &config.port[port])
+			other.ifindex = 0;
 }
 
 } // namespace
@@ -137,11 +151,11 @@ void Port::revert_settings()
 	old_settings_.clear();
 }
 
-Result<> Port::load(ProgramKind kind, const PinnedMaps &maps)
+Result<> Port::load(ProgramKind kind, PortPrograms &programs)
 {
 	if (program_ && kind == kind_)
 		return {};
-	return load_port_program(spec_.bpffs, maps, port().interface, index_, kind).map([&](Fd program) {
+	return programs.load(port().interface, index_, kind).map([&](Fd program) {
 		program_ = std::move(program);
 		capture_program_.reset();
 		kind_ = kind;
@@ -195,9 +209,10 @@ tl::unexpected<Error> Port::refused(const Error &error, bool is_generic)
 	return fail(error.kind, text("interface ", port().interface, ": ", error.what));
 }
 
-Result<bool> Port::apply(const PortPlan &plan, bool is_generic, const PinnedMaps &maps)
+Result<bool> Port::apply(const PortPlan &plan, bool is_generic, PortPrograms &programs)
 {
-	nw_port &entry = maps.config.as<nw_config>()->port[index_];
+	nw_config &config = *programs.maps.config.as<nw_config>();
+	nw_port &entry = config.port[index_];
 	if (!plan.problem.empty())
 		return fail(ErrorKind::invalid_argument, plan.problem);
 	if (auto changed = change_settings(plan, is_generic); !changed)
@@ -209,9 +224,10 @@ Result<bool> Port::apply(const PortPlan &plan, bool is_generic, const PinnedMaps
 	const ProgramKind native = plan.is_multi_buffer ? ProgramKind::multi_buffer : ProgramKind::native;
 	const ProgramKind kind = is_generic ? ProgramKind::generic : native;
 	const bool was_serving = program_ && kind == kind_ && entry.ifindex == nic_->index;
-	const auto loaded = set_redirect_target(maps, index_, port().interface, nic_->index).and_then([&] {
-		return load(kind, maps);
-	});
+	const auto loaded =
+		set_redirect_target(programs.maps, index_, port().interface, nic_->index).and_then([&] {
+			return load(kind, programs);
+		});
 	if (!loaded)
 		return tl::unexpected(loaded.error());
 	const auto attached = is_generic ? attach_generic(spec_.bpffs, *nic_, active_program())
@@ -227,11 +243,12 @@ Result<bool> Port::apply(const PortPlan &plan, bool is_generic, const PinnedMaps
 	    std::exchange(mode_warning_, warning) != warning && !warning.empty())
 		log::warning(warning);
 	// This comes last, because the next poller binds its sockets by these two fields.
-	const std::uint8_t flags = flags_of(port(), is_generic);
-	const bool is_new = entry.ifindex != nic_->index || entry.flags != flags ||
+	const std::uint8_t flags = flags_of(port(), *nic_, is_generic);
+	const bool is_new = (entry.ifindex != nic_->index && !nic_->is_layer3) || entry.flags != flags ||
 			    *attached == Attached::over_default_program;
 	entry.flags = flags;
-	std::atomic_ref(entry.ifindex).store(nic_->index, std::memory_order_release);
+	publish_ifindex(config, index_, nic_->index);
+	config.trunk_tag[index_] = plan.trunk_tag;
 	return is_new;
 }
 

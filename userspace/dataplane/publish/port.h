@@ -30,7 +30,7 @@ public:
 
 	// Applies the plan, which is cheap when nothing differs. Returns true if the poller needs new
 	// sockets. When the driver refuses native mode, nic() has the failure afterwards.
-	[[nodiscard]] Result<bool> apply(const PortPlan &plan, bool is_generic, const PinnedMaps &maps);
+	[[nodiscard]] Result<bool> apply(const PortPlan &plan, bool is_generic, PortPrograms &programs);
 
 	// Reverts the settings that only native mode needed.
 	void revert_settings();
@@ -55,7 +55,7 @@ private:
 	}
 	void inspect_after_change();
 	[[nodiscard]] Result<> change_settings(const PortPlan &plan, bool is_generic);
-	[[nodiscard]] Result<> load(ProgramKind kind, const PinnedMaps &maps);
+	[[nodiscard]] Result<> load(ProgramKind kind, PortPrograms &programs);
 	[[nodiscard]] Result<Attached> attach_natively(bool is_multi_buffer);
 	[[nodiscard]] tl::unexpected<Error> refused(const Error &error, bool is_generic);
 	[[nodiscard]] const PortSpec &port() const

@@ -66,6 +66,9 @@ Result<> PortSet::open(const PinnedMaps &maps)
 	for (Port &port : ports_)
 		port.recall_native_failure(maps);
 	return joined(apply(maps).errors).and_then([&] {
+		nw_config &config = *maps.config.as<nw_config>();
+		std::ranges::fill(std::span(config.port).subspan(ports_.size()), nw_port{});
+		std::ranges::fill(std::span(config.trunk_tag).subspan(ports_.size()), 0);
 		return detach_all_except(spec_.bpffs, spec_.ports);
 	});
 }
@@ -75,6 +78,7 @@ PortsState PortSet::reconcile(const PinnedMaps &maps)
 	const std::scoped_lock lock(mutex_);
 	Round round = apply(maps);
 	is_capturing_ = std::ranges::none_of(ports_, &Port::evades_capture);
+	round.state.lacks_only_interfaces = round.errors.empty();
 	for (const std::string &name : round.missing)
 		round.errors.push_back({ErrorKind::unavailable,
 					text("interface ", name, ": No such device: see `ip link`")});
@@ -85,14 +89,14 @@ PortsState PortSet::reconcile(const PinnedMaps &maps)
 
 Result<> PortSet::start_capture(const PinnedMaps &maps, const CaptureMaps &capture)
 {
+	PortPrograms programs{spec_.bpffs, maps, &capture};
 	std::unique_lock lock(mutex_);
 	for (std::uint32_t i = 0; i < ports_.size(); i++) {
 		const auto kind = ports_[i].kind();
 		if (!kind)
 			continue;
 		lock.unlock(); // The control thread must not wait for the verifier.
-		auto program =
-			load_port_program(spec_.bpffs, maps, spec_.ports[i].interface, i, *kind, &capture);
+		auto program = programs.load(spec_.ports[i].interface, i, *kind);
 		lock.lock();
 		if (!program)
 			return tl::unexpected(program.error());
@@ -116,18 +120,21 @@ void PortSet::stop_capture()
 PortSet::Round PortSet::apply(const PinnedMaps &maps)
 {
 	Round round;
+	PortPrograms &programs = programs_ ? *programs_ : programs_.emplace(PortPrograms{spec_.bpffs, maps});
 	std::vector<std::size_t> present;
 	for (std::size_t i = 0; i < ports_.size(); i++) {
 		maps.config.as<nw_config>()->port[i].side = static_cast<std::uint8_t>(spec_.ports[i].side);
-		if (ports_[i].inspect())
+		if (ports_[i].inspect()) {
 			present.push_back(i);
-		else
+		} else {
 			round.missing.push_back(spec_.ports[i].interface);
+			maps.config.as<nw_config>()->trunk_tag[i] = 0;
+		}
 	}
 	const auto apply_to_all = [&](const Plan &wanted) {
 		round.errors.clear();
 		for (const std::size_t i : present) {
-			const auto is_new = ports_[i].apply(wanted.ports[i], wanted.is_generic, maps);
+			const auto is_new = ports_[i].apply(wanted.ports[i], wanted.is_generic, programs);
 			if (is_new)
 				round.state.is_new |= *is_new;
 			else

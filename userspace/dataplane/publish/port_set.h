@@ -42,6 +42,7 @@ private:
 	std::atomic<bool> is_capturing_ = false;
 	std::mutex mutex_; // for the ports
 	std::vector<Port> ports_;
+	std::optional<PortPrograms> programs_;
 	std::string logged_mode_;
 };
 

@@ -76,7 +76,8 @@ Result<> connect(Skeleton *object, const PinnedMaps &maps, std::uint32_t port_in
 {
 	if (!object)
 		return fail(ErrorKind::internal, "cannot open the XDP object: " + bpf_error(errno));
-	object->rodata->nw_port_index = port_index;
+	if constexpr (requires { object->rodata->nw_port_index; })
+		object->rodata->nw_port_index = port_index;
 	object->rodata->nw_segment_bits =
 		static_cast<__u32>(std::countr_zero(maps.flow_table.elements<nw_flow_line>().size()));
 	object->rodata->nw_has_sockets =
@@ -111,10 +112,10 @@ Result<Fd> load(bpf_object *object, const bpf_program *program)
 }
 
 template <typename Skeleton>
-Result<Fd> load_generic_program(const PinnedMaps &maps, std::uint32_t index, const CaptureMaps *capture)
+Result<Fd> load_generic_program(const PinnedMaps &maps, const CaptureMaps *capture)
 {
 	const Opened<Skeleton> object(Skeleton::open(), Skeleton::destroy);
-	return connect(object.get(), maps, index, false, capture).and_then([&] {
+	return connect(object.get(), maps, 0, false, capture).and_then([&] {
 		return load(object->obj, object->progs.nw_generic);
 	});
 }
@@ -145,13 +146,14 @@ Result<Fd> load_native_program(const std::string &path, const PinnedMaps &maps, 
 
 } // namespace
 
-Result<Fd> load_port_program(const std::string &directory, const PinnedMaps &maps,
-			     const std::string &interface, std::uint32_t index, ProgramKind kind,
-			     const CaptureMaps *capture)
+Result<Fd> PortPrograms::load(const std::string &interface, std::uint32_t index, ProgramKind kind)
 {
-	if (kind == ProgramKind::generic)
-		return capture ? load_generic_program<tc_capture_bpf>(maps, index, capture)
-			       : load_generic_program<generic_bpf>(maps, index, capture);
+	if (kind == ProgramKind::generic) {
+		if (!generic)
+			generic = capture ? load_generic_program<tc_capture_bpf>(maps, capture)
+					  : load_generic_program<generic_bpf>(maps, capture);
+		return generic.map([](const Fd &program) { return Fd(dup(program.get())); });
+	}
 	const std::string path = pin_path(directory, "xsks_", interface);
 	return capture ? load_native_program<xdp_capture_bpf>(path, maps, index, kind, capture)
 		       : load_native_program<neuwerk_bpf>(path, maps, index, kind, capture);

@@ -19,12 +19,16 @@ struct CaptureMaps {
 	int control_fd, ring_fd;
 };
 
-// The program of port `index`, on the shared maps and on the port's own XSKMAP, which is pinned as
-// xsks_<interface> so that sockets survive. Returns the program's file descriptor.
-// With `capture`, it is the variant of bpf/capture.h.
-[[nodiscard]] Result<Fd> load_port_program(const std::string &directory, const PinnedMaps &maps,
-					   const std::string &interface, std::uint32_t index,
-					   ProgramKind kind, const CaptureMaps *capture = nullptr);
+// Loads the programs of the data ports, on the shared maps.
+struct PortPrograms {
+	const std::string &directory;
+	const PinnedMaps &maps;
+	const CaptureMaps *capture = nullptr;                // selects the variant of bpf/capture.h
+	Result<Fd> generic = fail(ErrorKind::not_found, ""); // All generic ports share it.
+
+	// A native port has its own XSKMAP, which is pinned as xsks_<interface> so that sockets survive.
+	[[nodiscard]] Result<Fd> load(const std::string &interface, std::uint32_t index, ProgramKind kind);
+};
 
 // The same program with its effects switched off. Own counters, own buckets, own event ring.
 [[nodiscard]] Result<Fd> load_dry_program(const PinnedMaps &maps, std::uint32_t index);

@@ -165,7 +165,9 @@ struct Sim::State {
 		    !host_services_fit(spec.settings.host_services))
 			std::abort();
 		set_host_services(spec.settings.host_services, config, host_rules);
-		set_external_addresses(spec.settings.external, spec.settings.nat, config, nat);
+		set_external_addresses(spec.settings.external, spec.settings.nat, config, nat,
+				       spec.settings.foreign_externals);
+		set_exempt_networks(spec.settings.exempt, config);
 		start_poller();
 	}
 

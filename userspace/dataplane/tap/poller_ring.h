@@ -15,7 +15,7 @@ namespace neuwerk::dataplane {
 
 class PollerRing final : public CaptureRing {
 public:
-	static constexpr std::string_view file_name = "capture-1"; // The number is that of the layout.
+	static constexpr std::string_view file_name = "capture-2"; // The number is that of the layout.
 	static constexpr std::size_t ring_bytes = 4 << 20;
 	enum class Role : std::uint8_t { writer, reader };
 

@@ -62,7 +62,7 @@ Result<> read_interfaces(const api::Call &call, std::span<const dataplane::PortS
 	std::string known;
 	for (const dataplane::PortSpec &port : ports) {
 		if (port.side == NW_SIDE_OUTSIDE)
-			request.settings.outside_ports |= static_cast<__u16>(1u << request.interfaces.size());
+			request.settings.outside_ports |= 1ULL << request.interfaces.size();
 		request.interfaces.push_back(port.interface);
 		known += port.interface + ", ";
 	}
@@ -70,8 +70,7 @@ Result<> read_interfaces(const api::Call &call, std::span<const dataplane::PortS
 		const auto found = std::ranges::find(ports, name, &dataplane::PortSpec::interface);
 		if (found == ports.end() && name != "any")
 			return invalid_value("interface", name, text("expected ", known, "or any"));
-		request.settings.ports |=
-			static_cast<__u16>(found == ports.end() ? ~0u : 1u << (found - ports.begin()));
+		request.settings.ports |= found == ports.end() ? ~0ULL : 1ULL << (found - ports.begin());
 	}
 	return {};
 }

@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "controller/host/floating_addresses.h"
+#include "controller/host/uplinks.h"
 #include "controller/host/host.h"
 
 #include <netinet/if_ether.h>
@@ -54,7 +55,7 @@ std::vector<std::string> survey_duplicate_addresses(const DataplaneConfig &confi
 		return {};
 	std::vector<std::string> warnings;
 	for (const Address &address : permanent_external_addresses(config))
-		if (is_answered(outside_port_state(config, ports), address))
+		if (is_answered(uplink_of(address, config, ports), address))
 			warnings.push_back(text("another machine also holds the SNAT address ",
 						format_address(address),
 						": give each node its own, or let the address float with "

@@ -24,6 +24,7 @@ std::map<std::string, std::string> common_settings(const Config &config)
 		 nat.is_endpoint_independent ? "endpoint_independent" : "endpoint_dependent"},
 		{"dataplane.nat.groups", yaml_scalars(nat.groups, group)},
 		{"dataplane.nat.inbound_addresses", yaml_scalars(nat.inbound_addresses, format_address)},
+		{"dataplane.nat.exempt", yaml_scalars(nat.exempt, format_network)},
 		{"dataplane.timeouts",
 		 text(timeouts.tcp_established_s, " s for TCP, ", timeouts.udp_s, " s for UDP")},
 		{"policy.internal_cidr", yaml_scalars(config.policy.internal, format_network)},

@@ -51,9 +51,8 @@ ProxyLaunch proxy_launch_of(const Config &config, const Facts &facts)
 		proxy_binary_of(proxy),       "--bpffs",    paths.bpffs, "--run", paths.run, "--threads",
 		text(thread_count_of(proxy)), "--hold-syns"};
 	const std::string binary_version = version_of_file(command.front());
-	std::string tag =
-		text(binary_version, ',', version_of_file(paths.bpffs + "/proxy_listeners"), ',',
-		     proxy.threads, ',', proxy.port, ',', version_of_file(paths.bpffs + "/nat_config"));
+	std::string tag = text(binary_version, ',', version_of_file(paths.bpffs + "/proxy_listeners"), ',',
+			       proxy.threads, ',', proxy.port, ',', version_of_file(paths.bpffs + "/config"));
 	if (!proxy.upstream_ca.empty())
 		command.insert(command.end(), {"--upstream-ca", proxy.upstream_ca});
 	if (const auto [first, count] = proxy_ports_of(config.dataplane); count != 0) {
@@ -87,6 +86,9 @@ v1::ProxySettings proxy_settings_of(const Config &config, const Facts &facts)
 	for (std::string &name : inside_ports_of(config))
 		settings.add_inside_devices(std::move(name));
 	settings.set_egress_device(outside_port(config.dataplane).interface);
+	for (const dataplane::PortSpec &port : config.dataplane.ports)
+		if (port.side != NW_SIDE_INSIDE && port.interface != settings.egress_device())
+			settings.add_further_egress_devices(port.interface);
 	if (const auto dataplane = settings_of(config.dataplane, facts);
 	    dataplane && !dataplane->external.empty())
 		settings.set_source_ipv4(format_address(dataplane->external.front()));

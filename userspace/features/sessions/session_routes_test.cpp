@@ -24,7 +24,7 @@ std::string cookie_of(const Response &response)
 }
 
 struct Session : HandlerFixture {
-	Session() : HandlerFixture([](Routes &, Services &) {})
+	Session() : HandlerFixture([](api::Routes &, Services &) {})
 	{
 		add_session_routes(routes, *identity, authenticator);
 	}

@@ -17,21 +17,35 @@ namespace {
 constexpr std::string_view forgotten = "(an earlier policy)";
 constexpr auto throttle_warning_interval = std::chrono::minutes(1);
 
-std::vector<std::string> without_xdp(const Facts &facts)
+std::vector<std::string> without_xdp(const DataplaneConfig &config, const Facts &facts)
 {
 	std::vector<std::string> names;
-	for (const DataPortState &port : facts)
-		if (!port.has_xdp)
-			names.push_back(port.interface);
+	for (std::size_t i = 0; i < facts.size(); i++)
+		if (!facts[i].has_xdp && (facts[i].index != 0 || !is_redundant_uplink(config, facts, i)))
+			names.push_back(facts[i].interface);
 	return names;
 }
 
+// The node stays ready while another uplink has the route.
+void warn_of_uplinks(EgressStatus &egress, const DataplaneConfig &config, const Facts &facts)
+{
+	for (std::size_t i = 0; i < facts.size(); i++)
+		if (const std::string fault = port_fault(config, facts, i);
+		    !fault.empty() && is_redundant_uplink(config, facts, i)) {
+			egress.detail += "; " + fault;
+			egress.is_warning = egress.fault.empty();
+		}
+}
+
 // The route knows only the first external address, and the client's pool may have another.
-void choose_external_address(PacketRoute &way, const Address &client, const dataplane::SharedMemory &memory)
+void choose_external_address(PacketRoute &way, const Address &client, const Facts &facts,
+			     const dataplane::SharedMemory &memory)
 {
 	if (way.external_address.empty() || !memory.external_address_of)
 		return;
-	const std::optional<Address> external = memory.external_address_of(client);
+	const auto uplink = std::ranges::find(facts, way.egress, &DataPortState::interface) - facts.begin();
+	const std::optional<Address> external =
+		memory.external_address_of(client, static_cast<std::uint8_t>(uplink));
 	way.external_address = external ? format_address(*external) : "";
 	if (!external)
 		way.stop = {NW_VERDICT_dropped_no_snat_address,
@@ -121,13 +135,15 @@ Result<NodeStatus> NodeMonitor::status()
 				  .ports = {},
 				  .poller = std::move(poller)};
 		status.ports_state = deps_.enforcer.ports_state();
+		warn_of_uplinks(*way, config.dataplane, *facts);
+		const std::vector<std::string> detached = without_xdp(config.dataplane, *facts);
 		status.checks = checks_of(
 			{.poller_error = status.poller ? "" : status.poller.error().what,
 			 .missing = missing_of(config.dataplane, *facts),
 			 .policy_ready = deps_.control.policy_ready(),
 			 .generation = status.generation,
 			 .draining = draining_,
-			 .detached = without_xdp(*facts),
+			 .detached = detached,
 			 .flow_lines_used = flow_lines_used(status.poller),
 			 .flow_lines = flow_lines(),
 			 .cluster = std::move(cluster),
@@ -140,7 +156,9 @@ Result<NodeStatus> NodeMonitor::status()
 			 .storage = storage,
 			 .is_unwritten = is_unwritten(storage.is_open),
 			 .egress_status = std::move(*way),
-			 .port_fault = status.ports_state.fault});
+			 .port_fault = detached.empty() && status.ports_state.lacks_only_interfaces
+					       ? ""
+					       : status.ports_state.fault});
 		if (!deps_.has_ports)
 			leave_out_ports(status.checks);
 		else if (status.poller && status.poller->has_admission())
@@ -239,8 +257,9 @@ Result<NamedExplanation> NodeMonitor::explain(const model::Packet &question, con
 				compile_context_of(deps_.control.config(), *facts).internal,
 				[&](const Network &each) { return each.contains(question.destination); });
 		if (const auto poller = deps_.poller.status())
-			way = goes_inside ? find_inside_egress(translated, routing)
-					  : find_egress(question, routing, std::move(*way));
+			way = goes_inside && !is_exempt_outside(question.destination, routing)
+				      ? find_inside_egress(translated, routing)
+				      : find_egress(question, routing, std::move(*way));
 		else
 			way->stop = {NW_VERDICT_dropped_no_poller,
 				     "new flows fail closed: " + poller.error().what};
@@ -248,7 +267,7 @@ Result<NamedExplanation> NodeMonitor::explain(const model::Packet &question, con
 	if (!way)
 		return tl::unexpected(way.error());
 	named->way = std::move(*way);
-	choose_external_address(named->way, question.source, deps_.enforcer.shared_memory());
+	choose_external_address(named->way, question.source, *facts, deps_.enforcer.shared_memory());
 	return named;
 }
 

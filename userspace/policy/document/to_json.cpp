@@ -173,6 +173,8 @@ Node node_of(const model::Match &match)
 	Fields fields;
 	if (match.is_internal)
 		fields.set("internal", Node::of_boolean(true));
+	if (match.is_asymmetric)
+		fields.set("asymmetric", Node::of_boolean(true));
 	fields.list("dst_cidrs", match.destinations)
 		.list("hosts", match.hosts)
 		.set("dns_hostname", match.dns_hostname);

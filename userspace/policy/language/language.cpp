@@ -94,6 +94,7 @@ constexpr Key keys[] = {
 	{rule, "match", Absent::null, must, object, match, "", "Selectors that traffic must match. `{}` matches everything."},
 
 	{match, "internal", Absent::stays, may, flag, none, "`false`", "With `true`, the rule matches only [traffic to internal networks](#traffic-between-inside-networks), which no other rule matches."},
+	{match, "asymmetric", Absent::stays, may, flag, none, "`false`", "With `true`, an internal rule also allows replies whose request took [another router](../how-to/site-networks.md#a-second-router-inside)."},
 	{match, "dst_cidrs", Absent::list, may, prefixes, none, "any", "Destination networks. The destination must be in this list, in `dst_ips` or in `dst_sets`."},
 	{match, "dst_ips", Absent::list, may, addresses, none, "any", "Destination addresses. The destination must be in this list, in `dst_cidrs` or in `dst_sets`."},
 	{match, "dst_sets", Absent::stays, may, set_ids, none, "any", "[Sets](sets.md) of destination addresses and hostnames. Together with `hosts`, only their addresses count."},

@@ -160,6 +160,8 @@ struct Match {
 	// Only a resolved policy has this: the id of an address set that must contain the destination, or 0.
 	std::uint16_t address_set = 0;
 	bool is_internal = false; // It matches only internal destinations, which no other rule does.
+	bool is_asymmetric =
+		false; // Its packets may belong to connections that began through another router.
 
 	bool operator==(const Match &) const = default;
 };

@@ -26,7 +26,10 @@ public:
 	// it.
 	[[nodiscard]] Selection select(const Connection &connection, bool is_granted = false) const;
 	// Returns the client's external address, or nullopt without NAT. Fails if its pool has no address.
-	[[nodiscard]] Result<std::optional<Address>> external_address_of(const Address &client) const;
+	[[nodiscard]] Result<std::optional<Address>> external_address_of(const Address &client,
+									 const Address &server) const;
+	// Returns the outside port that has the route to the server, or null.
+	[[nodiscard]] const nw_port *uplink_towards(const Address &server) const;
 	[[nodiscard]] bool is_internal(const Address &server) const;
 	void set_anchors(TrustAnchors system); // for later selections
 

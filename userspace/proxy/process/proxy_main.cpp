@@ -12,6 +12,7 @@
 #include "proxy/process/control_server.h"
 #include "proxy/process/held_syns.h"
 #include "proxy/process/snat_flows.h"
+#include "proxy/process/uplink_watch.h"
 #include "proxy/steering/listeners.h"
 #include "policy/sets/tables/set_file.h"
 
@@ -93,8 +94,11 @@ std::span<const Value> map_for_reading(const std::string &path, std::vector<data
 dataplane::DataplaneMemory open_memory(const std::string &bpffs, std::vector<dataplane::Map> &owner,
 				       sets::SetTables sets)
 {
+	static_assert(sizeof(nw_config) <= 4096, "the shorter map of an older neuwerkd has one page");
+	owner.push_back(required(dataplane::Map::open_extended(bpffs + "/config", sizeof(nw_config),
+							       dataplane::Access::read)));
 	dataplane::DataplaneMemory memory{
-		.config = map_for_reading<nw_config>(bpffs + "/config", owner).data(),
+		.config = owner.back().as<nw_config>(),
 		.active = map_for_reading<nw_policy_active>(bpffs + "/policy_active", owner).data(),
 		.nodes = map_for_reading<nw_policy_node>(bpffs + "/policy_nodes", owner),
 		.decisions = map_for_reading<nw_decision>(bpffs + "/policy_decisions", owner),
@@ -198,6 +202,7 @@ void report_throttled(Flows &flows, dataplane::Backlog &backlog, Outbox &outbox)
 			       }});
 	required(control.listen(options.run + "/proxy.sock"));
 	Fd verdict_socket = required(inspection::VerdictServer::listen(options.run));
+	UplinkWatch uplinks = required(UplinkWatch::open());
 	required(leave_root());
 	const auto probe = [&](const inspection::Connection &connection, Engine::Probed done) {
 		control.await_settings(); // They name the outside port, the source and the forbidden
@@ -209,6 +214,7 @@ void report_throttled(Flows &flows, dataplane::Backlog &backlog, Outbox &outbox)
 	for (const timespec period{1, 0}; sigtimedwait(&stop_signals, nullptr, &period) < 0;) {
 		outbox.expire_queries();
 		snat.forget_ended();
+		uplinks.check(engine.flows(), policy);
 		report_throttled(engine.flows(), backlog, outbox);
 	}
 	engine.flows().report_shutdown();

@@ -173,6 +173,9 @@ Finding Observer::State::finding_of(const dataplane::TrafficEvent &event, std::u
 	if (options.hint_for && finding.type == "l4_deny" &&
 	    (finding.audited || nw_is_policy_denial(static_cast<nw_verdict>(event.verdict))))
 		finding.detail = options.hint_for(event.packet);
+	if (event.verdict == NW_VERDICT_dropped_asymmetric)
+		finding.detail = "the request took another router, and only the reply came here: set "
+				 "match.asymmetric on the rule";
 	if (!event.server_name.empty())
 		finding.sni = event.server_name;
 	// A denied or unreadable server name must not appear under the allowed name of its address.

@@ -70,6 +70,7 @@ export const RULE: Kind = {
 		{ key: "mode", label: "Mode", options: { "": "As the group", ...MODES }, isRare: true },
 		EXPIRY,
 		{ key: "match.internal", label: "Traffic between inside networks", type: "flag", isRare: true },
+		{ key: "match.asymmetric", label: "Requests may take another router", type: "flag", isRare: true },
 	],
 };
 

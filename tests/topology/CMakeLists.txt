@@ -1,0 +1,6 @@
+# Tests the networks that sites have: tunnels, several uplinks, many ports and a second router.
+if(NW_FUZZ)
+	return()
+endif()
+nw_live_programs(topology)
+nw_variant_cases(topology_uplinks Native.*)

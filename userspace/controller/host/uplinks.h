@@ -1,0 +1,22 @@
+// Assigns the external addresses to the uplinks and to the pools.
+#pragma once
+
+#include "controller/host/data_port_state.h"
+
+namespace neuwerk::daemon {
+
+// Returns the addresses that clients outside dataplane.nat.groups get on one uplink, or on any.
+[[nodiscard]] std::vector<Address> default_pool(const DataplaneConfig &config, const Facts &facts,
+						const DataPortState &uplink);
+[[nodiscard]] std::vector<Address> default_pool(const DataplaneConfig &config, const Facts &facts);
+
+// An address that no further uplink has belongs to the first one.
+[[nodiscard]] const DataPortState &uplink_of(const Address &external, const DataplaneConfig &config,
+					     const Facts &facts);
+
+// Fills the external addresses, the pools and the masks of the ports.
+void add_pools(const DataplaneConfig &config, const Facts &facts, dataplane::Settings &settings);
+
+[[nodiscard]] bool is_exempt(const DataplaneConfig &config, const Address &remote);
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,86 @@
+// Applies the kernel's routes to flows.
+#include "dataplane/flows/flow_routes.h"
+
+#include "path/exempt.h"
+#include "path/flow.h"
+#include "policy/model/abi_address.h"
+
+namespace neuwerk::dataplane {
+
+bool may_leave_through(const nw_port &port, const nw_flow_line &flow)
+{
+	return flow.external >= NW_EXTERNAL_LIMIT || !(port.foreign_externals >> flow.external & 1);
+}
+
+std::uint8_t uplink_of_external(const nw_config &config, std::uint8_t external)
+{
+	for (std::uint8_t i = 0; i < config.port_count; i++)
+		if (config.port[i].side & NW_SIDE_OUTSIDE &&
+		    may_leave_through(config.port[i], {.external = external}))
+			return i;
+	return 0;
+}
+
+std::uint8_t FlowRoutes::port_of(std::uint16_t hop) const
+{
+	return hop < memory.hops.size() ? memory.hops[hop].port % NW_PORT_LIMIT : 0;
+}
+
+bool FlowRoutes::is_behind_uplink(const nw_address &remote) const
+{
+	const std::uint16_t hop = next_hops.resolve(model::from_abi(remote));
+	return hop != 0 && memory.config->port[port_of(hop)].side == NW_SIDE_OUTSIDE;
+}
+
+std::uint16_t FlowRoutes::towards_remote(const nw_flow_line &flow, std::optional<std::uint8_t> ingress) const
+{
+	const Address remote = model::from_abi(flow.remote);
+	const std::uint16_t routed = next_hops.resolve(remote);
+	if (!(flow.zone & NW_FLOW_INBOUND) || nw_is_exempt(memory.config, &flow.remote))
+		return routed;
+	const nw_port &port = memory.config->port[port_of(routed)];
+	if (routed != 0 && (port.side == NW_SIDE_INSIDE ||
+			    (ingress ? port_of(routed) == ingress : may_leave_through(port, flow))))
+		return routed;
+	const std::uint16_t direct = next_hops.resolve_through(
+		remote, ingress.value_or(uplink_of_external(*memory.config, flow.external)));
+	return direct != 0 ? direct : routed;
+}
+
+bool FlowRoutes::has_lost_uplink(const nw_flow_line &out) const
+{
+	if (out.external == NW_NOT_TRANSLATED || out.zone & NW_FLOW_HAIRPIN)
+		return false;
+	const std::uint16_t hop = towards_remote(out, port_of(out.next_hop));
+	return hop != 0 && port_of(hop) != port_of(out.next_hop) &&
+	       !may_leave_through(memory.config->port[port_of(hop)], out);
+}
+
+// A client behind a router may have several paths. A neighbour has one, and so has an exempt network.
+bool FlowRoutes::is_spoofed(const nw_flow_line &flow, std::uint16_t back, std::uint8_t ingress) const
+{
+	if (back == 0 || flow.zone & NW_FLOW_HAIRPIN || port_of(back) == ingress)
+		return false;
+	return flow.zone & NW_FLOW_INBOUND ? nw_is_exempt(memory.config, &flow.remote)
+					   : next_hops.is_direct(back, model::from_abi(flow.inside));
+}
+
+Outcome FlowRoutes::check(std::uint16_t index, nw_side wrong_side, std::uint16_t ip_bytes) const
+{
+	nw_next_hop hop{};
+	if (index == 0 || index >= memory.hops.size())
+		return {NW_VERDICT_dropped_no_next_hop};
+	if (nw_read_sequenced(&memory.hops[index], &hop, NW_NEXT_HOP_WORDS) != NW_READ_stable ||
+	    !hop.mtu_bytes)
+		return {NW_VERDICT_dropped_no_next_hop, 0, index};
+	if (hop.port >= NW_PORT_LIMIT)
+		return {NW_VERDICT_dropped_no_next_hop};
+	if (memory.config->port[hop.port].side == wrong_side)
+		return {wrong_side == NW_SIDE_INSIDE ? NW_VERDICT_dropped_east_west
+						     : NW_VERDICT_dropped_wrong_side};
+	if (ip_bytes > hop.mtu_bytes)
+		return {NW_VERDICT_dropped_too_big};
+	return {NW_UNDECIDED};
+}
+
+} // namespace neuwerk::dataplane
