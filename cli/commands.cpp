@@ -8,7 +8,7 @@ namespace neuwerk::cli {
 // For each NAME, one file defines NAME_commands(). --help shows them in this order.
 // clang-format off
 #define NW_COMMAND_GROUPS(X) \
-	X(status) X(policy) X(policy_rule) X(policy_suggest) X(policy_review) X(explain) X(dns) X(feed) X(feed_preview) \
+	X(status) X(run) X(policy) X(policy_rule) X(policy_suggest) X(policy_review) X(explain) X(dns) X(feed) X(feed_preview) \
 	X(threat) X(flow) X(counters) X(capture) X(history) X(clients) \
 	X(events) X(audit) X(auth) X(sessions) X(service_account) X(settings) X(intercept_ca) X(integration) X(sso) X(cluster) \
 	X(cluster_info) X(leaderless) X(cluster_token) X(backup) X(cluster_ca) X(nodes) X(config_push) X(setup) \

@@ -39,9 +39,9 @@ Error named(const Document &document, Error error)
 
 } // namespace
 
-Result<Document> read_document(const Session &session)
+Result<Document> read_document(const Session &session, const std::string &option)
 {
-	const std::string file = session.words.get("FILE");
+	const std::string file = session.words.get(option);
 	if (file.empty())
 		return Document{};
 	auto read = read_file(session.world, file);

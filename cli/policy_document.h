@@ -21,7 +21,7 @@ struct Document {
 };
 // What FILE holds, as it stands, JSON or YAML; without FILE, nothing.
 // For a saved revision, it returns the policy in it.
-[[nodiscard]] Result<Document> read_document(const Session &session);
+[[nodiscard]] Result<Document> read_document(const Session &session, const std::string &option = "FILE");
 
 // An error about the document starts with its name.
 [[nodiscard]] Result<Answer> send_document(const Session &session, const Document &document,

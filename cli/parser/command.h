@@ -31,6 +31,7 @@ struct Option {
 	bool is_context = false;  // its value is the name of a context; for completion
 	std::string missing = {}; // error if absent; by default "missing <name>"
 	std::string key = {};     // its key in Words; by default the long name
+	bool is_rest = false;     // It is the last option, and takes all words after `--`.
 
 	[[nodiscard]] bool is_positional() const
 	{

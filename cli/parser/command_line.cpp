@@ -285,6 +285,22 @@ std::vector<std::string> rewritten(std::vector<std::string> arguments)
 	return arguments;
 }
 
+bool takes_rest(const Command *command)
+{
+	return command && !command->options.empty() && command->options.back().is_rest;
+}
+
+// CLI11 would interpret some of these words, such as [a,b].
+std::vector<std::string> take_rest(std::vector<std::string> &line)
+{
+	const auto dashes = std::ranges::find(line, "--");
+	if (dashes == line.end() || !takes_rest(command_of(line.front())))
+		return {};
+	std::vector<std::string> rest(dashes + 1, line.end());
+	line.erase(dashes, line.end());
+	return rest;
+}
+
 } // namespace
 
 std::string usage_of(const Command &command)
@@ -296,7 +312,7 @@ std::string usage_of(const Command &command)
 			each += ' ' + option.value;
 		if (!option.required)
 			each = '[' + each + ']';
-		(option.is_positional() ? positionals : options) += ' ' + each;
+		(option.is_positional() ? positionals : options) += (option.is_rest ? " -- " : " ") + each;
 	}
 	return text("neuwerkctl ", command.words, options, positionals);
 }
@@ -305,7 +321,8 @@ Parsed parse_command_line(const std::vector<std::string> &arguments)
 {
 	Tree tree;
 	build(tree);
-	const std::vector<std::string> line = rewritten(arguments);
+	std::vector<std::string> line = rewritten(arguments);
+	std::vector<std::string> rest = take_rest(line);
 	std::vector<std::string> reversed(line.rbegin(), line.rend());
 	std::string answer;
 	try {
@@ -334,6 +351,8 @@ Parsed parse_command_line(const std::vector<std::string> &arguments)
 		return wrong_option(tree, *option, words);
 	if (!command)
 		return wrong(tree, fault_of_noun(words, ""), words);
+	if (takes_rest(command) && !std::exchange(tree.slots[words].back().values, std::move(rest)).empty())
+		return wrong(tree, "put -- before the command", words);
 	Order order{command, {}};
 	if (const std::string fault = read_values(tree, words, order.words); !fault.empty())
 		return wrong(tree, fault, words);

@@ -25,6 +25,7 @@ NOT_COVERED = {
                      "node reset-identity", "node take-over", "pair setup", "setup"), "runs neuwerkd, which prints text"),
     "cache get": "prints the stored bytes",
     "cluster plan clear": "succeeds only with an unreadable plan, which no program writes",
+    "run": "prints the output of another program",
     "completion": "prints a shell script",
 }
 NAME, OPEN_PORT, DENIED_PORT = "www.shop.example", 7000, 7001

@@ -1,0 +1,16 @@
+// Runs the user's command without access to the machine's resolvers, processes and appliances.
+#pragma once
+
+#include "sandbox/caller.h"
+
+namespace neuwerk::cli {
+
+// `prepare` runs in the child, as root. Returns the wait status, after all processes of the command have
+// ended.
+[[nodiscard]] Result<int> run_confined(const std::vector<std::string> &command, const Caller &caller,
+				       const Step &prepare);
+
+// Ends this process with the same exit code or signal.
+[[noreturn]] void exit_like(int wait_status);
+
+} // namespace neuwerk::cli
