@@ -31,17 +31,19 @@ std::string rule_path(std::size_t group, std::size_t rule)
 	return text("source_groups[", group, "].rules[", rule, ']');
 }
 
+constexpr std::string_view group_prefix = "group ", test_prefix = "policy test '";
+
 std::string path_by_names(const model::Policy &policy, std::string_view message)
 {
 	for (std::size_t test = 0; test < policy.tests.size(); test++) {
 		std::string path = text("tests[", test, ']');
 		if (const std::string &name = policy.tests[test].name;
-		    message.starts_with(text("policy test '", name.empty() ? path : name, "' fails")))
+		    message.starts_with(text(test_prefix, name.empty() ? path : name, "' fails")))
 			return path;
 	}
 	for (std::size_t index = 0; index < policy.source_groups.size(); index++) {
 		const model::SourceGroup &group = policy.source_groups[index];
-		const std::string start = "group " + neuwerk::quoted(group.id);
+		const std::string start = text(group_prefix, neuwerk::quoted(group.id));
 		if (!message.starts_with(start))
 			continue;
 		for (std::size_t rule = 0; rule < group.rules.size(); rule++)
@@ -83,7 +85,9 @@ void locate(std::string_view document, std::vector<Diagnostic> &diagnostics)
 	std::map<std::string_view, std::optional<yaml::Mark>> marks;
 	for (Diagnostic &diagnostic : diagnostics) {
 		read_place(diagnostic);
-		if (diagnostic.path.empty() && diagnostic.line == 0) {
+		if (diagnostic.path.empty() && diagnostic.line == 0 &&
+		    (diagnostic.message.starts_with(group_prefix) ||
+		     diagnostic.message.starts_with(test_prefix))) {
 			if (!parsed)
 				parsed = policy::parse(document, policy::syntax_of(document))
 						 .value_or(model::Policy());

@@ -54,10 +54,11 @@ api::Response lint_policy(api::Services &services, const api::Call &call)
 	if (!review && review.error().kind != ErrorKind::invalid_argument)
 		return api::error_response(review.error());
 	api::PolicyReview messages = review ? *review : api::PolicyReview{{}, {review.error().what}};
-	if (const auto known =
-		    api::check_integrations(services.store, document, is_yaml, api::IfInvalid::pass);
-	    review && !known)
-		messages.not_enforceable.push_back(known.error().what);
+	if (review)
+		if (const auto known =
+			    api::check_integrations(services.store, document, is_yaml, api::IfInvalid::pass);
+		    !known)
+			messages.not_enforceable.push_back(known.error().what);
 	std::vector<suggest::Diagnostic> diagnostics;
 	for (const bool is_error : {true, false})
 		for (const std::string &message : is_error ? messages.not_enforceable : messages.warnings)
