@@ -13,7 +13,8 @@
 #ifdef __bpf__
 #if defined(__TARGET_ARCH_arm64)
 static __u64 nw_fence_word;
-#define nw_rmb() __sync_fetch_and_add(&nw_fence_word, 0)
+// Unless the result is used, clang emits an atomic without BPF_FETCH, which orders nothing.
+#define nw_rmb() __asm__ __volatile__("" ::"r"(__sync_fetch_and_add(&nw_fence_word, 0)) : "memory")
 #elif defined(__TARGET_ARCH_x86)
 #define nw_rmb() __asm__ __volatile__("" ::: "memory")
 #else
