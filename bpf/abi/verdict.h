@@ -30,7 +30,7 @@
 	X(dropped_malformed,       drop,     "a header is truncated or inconsistent")                                           \
 	X(dropped_not_ip,          drop,     "the EtherType is not IPv4, IPv6, ARP or VLAN")                                    \
 	X(dropped_ipv6,            drop,     "the packet is IPv6, and dataplane.ipv6 is off")                                   \
-	X(dropped_vlan,            drop,     "VLAN-tagged frames are not supported")                                            \
+	X(dropped_vlan,            drop,     "the VLAN of the frame is no data port")                                           \
 	X(dropped_fragment,        drop,     "the first fragment of this datagram was not forwarded")                           \
 	X(dropped_protocol,        drop,     "the protocol is not TCP, UDP or ICMP, nor ESP or GRE named by a rule")            \
 	X(dropped_icmp_type,       drop,     "the ICMP message is not an echo request, a reply or an error about a flow")       \
