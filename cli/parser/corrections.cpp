@@ -217,8 +217,11 @@ Match match(const Command &command, std::vector<std::string> words)
 		cost += is_reading ? 3 : 6;
 	}
 	cost += std::erase_if(words, [](const std::string &word) { return has_word(idle, word); });
-	const auto room = static_cast<std::size_t>(std::ranges::count_if(
-		command.options, [](const Option &option) { return option.is_positional(); }));
+	// A suggestion reorders the options, which would change another program's command line.
+	const auto room =
+		static_cast<std::size_t>(std::ranges::count_if(command.options, [](const Option &option) {
+			return option.is_positional() && !option.is_rest;
+		}));
 	const bool is_of_another = is_noun_missing && std::ranges::any_of(words, is_noun);
 	if (!is_found || words.size() > room || is_of_another)
 		return {};

@@ -1,7 +1,7 @@
 // Converts between the values of --allow, findings and rules.
 #pragma once
 
-#include "client/json.h"
+#include "client/client.h"
 
 #include <set>
 
