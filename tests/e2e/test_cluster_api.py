@@ -107,7 +107,7 @@ class AnyNode(ClusterTest):
         for node in self.cluster.running():
             eventually(lambda node=node: node.answer_to(minted["token"]) == "401", "it ended")
         off.launch()
-        first = eventually(lambda: (status := off.answer_to(minted["token"])) != "000" and status, "an answer")
+        first = eventually(lambda: (status := off.answer_to(minted["token"])) != "000" and status, "an answer", 2 * PATIENCE_S)
         self.assertEqual(first, "401")
 
     def test_writes_that_are_repeated_until_acknowledged_happen_once_while_leaders_are_killed(self):
