@@ -40,7 +40,7 @@ Result<Caller> Caller::find(const World &world)
 	Caller caller{static_cast<uid_t>(*uid), static_cast<gid_t>(*gid), "", "", inherited_descriptors()};
 	if (caller.uid == 0)
 		return caller;
-	if (const passwd *account = getpwuid(caller.uid)) {
+	if (const passwd *account = getpwuid(caller.uid)) { // NOLINT(concurrency-mt-unsafe): one thread
 		caller.name = account->pw_name;
 		caller.home = account->pw_dir;
 	}
@@ -76,9 +76,9 @@ Result<> Caller::become() const
 	    prctl(PR_SET_NO_NEW_PRIVS, 1UL, 0UL, 0UL, 0UL) != 0)
 		return call_result(-1, "change to", "the calling user");
 	if (!name.empty()) { // sudo has set them for root.
-		setenv("HOME", home.c_str(), 1);
-		setenv("USER", name.c_str(), 1);
-		setenv("LOGNAME", name.c_str(), 1);
+		set_variable("HOME", home);
+		set_variable("USER", name);
+		set_variable("LOGNAME", name);
 	}
 	return {};
 }

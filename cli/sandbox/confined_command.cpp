@@ -60,10 +60,10 @@ Result<int> run_confined(const std::vector<std::string> &command, const Caller &
 	for (const int each : forwarded_signals)
 		sigaddset(&signals, each);
 	sigaddset(&signals, SIGCHLD);
-	sigprocmask(SIG_BLOCK, &signals, &before);
+	pthread_sigmask(SIG_BLOCK, &signals, &before);
 	PidNamespace processes;
 	const auto child = processes.spawn([&] {
-		sigprocmask(SIG_SETMASK, &before, nullptr);
+		pthread_sigmask(SIG_SETMASK, &before, nullptr);
 		return run_steps({prepare, replace_resolver, hide_sockets, [&] { return caller.become(); },
 				  [&]() -> Result<> { execute(command); }});
 	});
@@ -86,7 +86,7 @@ void exit_like(int wait_status)
 	sigaddset(&signals, number);
 	prctl(PR_SET_DUMPABLE, 0UL);
 	(void)std::signal(number, SIG_DFL);
-	sigprocmask(SIG_UNBLOCK, &signals, nullptr);
+	pthread_sigmask(SIG_UNBLOCK, &signals, nullptr);
 	(void)raise(number);
 	_exit(128 + number); // The first process of a container ignores its own signals.
 }

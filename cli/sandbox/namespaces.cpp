@@ -56,6 +56,11 @@ Result<> cover_file(const std::string &target, const std::string &source)
 		"mount", target);
 }
 
+void set_variable(const std::string &name, const std::string &value)
+{
+	setenv(name.c_str(), value.c_str(), 1); // NOLINT(concurrency-mt-unsafe)
+}
+
 void execute(std::vector<std::string> words)
 {
 	std::vector<char *> arguments(words.size() + 1);

@@ -25,6 +25,8 @@ using Step = std::function<Result<>()>;
 // Covers `target` itself, also if it is a symbolic link.
 [[nodiscard]] Result<> cover_file(const std::string &target, const std::string &source);
 
+// Only a child may call this, because it has one thread.
+void set_variable(const std::string &name, const std::string &value);
 // Replaces this process, or exits with a message.
 [[noreturn]] void execute(std::vector<std::string> words);
 

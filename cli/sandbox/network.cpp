@@ -193,8 +193,8 @@ Result<> become_service()
 		return call_result(-1, "open", log_path);
 	setsid();
 	umask(S_IWGRP | S_IWOTH);
-	clearenv();
-	setenv("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", 1);
+	clearenv(); // NOLINT(concurrency-mt-unsafe): a child has one thread
+	set_variable("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin");
 	return {};
 }
 

@@ -141,7 +141,7 @@ Result<int> Sandbox::run(const std::vector<std::string> &command)
 {
 	const auto prepare = [&] {
 		for (const auto &[variable, path] : ca_files_)
-			setenv(variable.c_str(), path.c_str(), 1);
+			set_variable(variable, path);
 		if (!ca_files_.empty()) // Not every distribution has that file.
 			(void)cover_file(system_bundle, ca_files_[ca_variables.front()]);
 		return enter_network(network_.command);
