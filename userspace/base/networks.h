@@ -49,6 +49,11 @@ struct NetworkOrder {
 	return outer.length <= inner.length && outer.contains(inner.address);
 }
 
+[[nodiscard]] inline bool networks_overlap(const Network &one, const Network &other)
+{
+	return encloses(one, other) || encloses(other, one);
+}
+
 // Returns the fewest networks that cover exactly the range. Both ends have the same family.
 [[nodiscard]] std::vector<Network> networks_between(const Address &first, const Address &last);
 

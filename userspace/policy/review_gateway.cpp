@@ -65,9 +65,8 @@ void refuse_shadowed(Reading &reading, const Path &list, std::vector<model::Inbo
 
 bool touches(std::span<const Network> networks, const Network &other)
 {
-	return std::ranges::any_of(networks, [&](const Network &each) {
-		return encloses(each, other) || encloses(other, each);
-	});
+	return std::ranges::any_of(networks,
+				   [&](const Network &each) { return networks_overlap(each, other); });
 }
 
 // A node without data ports has no internal networks, and cannot tell.

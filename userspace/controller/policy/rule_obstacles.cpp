@@ -12,16 +12,11 @@ namespace neuwerk::daemon {
 
 namespace {
 
-bool overlap(const Network &one, const Network &other)
-{
-	return encloses(one, other) || encloses(other, one);
-}
-
 bool may_come_from(const model::InboundRule &rule, std::span<const Network> networks)
 {
 	return !networks.empty() &&
 	       (!rule.source_sets.empty() ||
-		std::ranges::find_first_of(networks, rule.sources, overlap) != networks.end());
+		std::ranges::find_first_of(networks, rule.sources, networks_overlap) != networks.end());
 }
 
 bool is_host_service(const model::InboundRule &rule, const dataplane::HostService &service)

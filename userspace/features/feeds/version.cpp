@@ -138,7 +138,7 @@ private:
 	{
 		std::vector<Network> excluded;
 		for (const Network &exempt : never_blocked_)
-			if (encloses(exempt, network) || encloses(network, exempt))
+			if (networks_overlap(exempt, network))
 				excluded.push_back(exempt);
 		if (!excluded.empty())
 			count_omission(

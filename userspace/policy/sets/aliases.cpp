@@ -59,7 +59,7 @@ std::vector<SourceClass> classes_of(std::span<const Members> all, Resolved &out)
 bool overlaps_aliases(const Network &network)
 {
 	return network.length != 0 && std::ranges::any_of(alias_blocks, [&](const Network &block) {
-		       return encloses(network, block) || encloses(block, network);
+		       return networks_overlap(network, block);
 	       });
 }
 
