@@ -46,7 +46,7 @@ POLICY = document(rule("web", "allow", hosts=[NAME], dst_ports=[WEB, 80]), rule(
 POLICY["inbound"] = [{"id": "in", "from": ["any"], "proto": "tcp", "ports": [FORWARDED], "forward_to": CLIENT}]
 
 
-@unittest.skipUnless(os.environ.get("NW_SOAK") and kernel_of("full"), "needs a kernel with PPP: scripts/test soak-site")
+@unittest.skipUnless(os.environ.get("NW_SOAK") and kernel_of("full"), "boots a kernel with PPP: scripts/test soak-site")
 class Gateway(unittest.TestCase):
     session = 0
 
