@@ -1,5 +1,6 @@
 # Neuwerk: an egress firewall and NAT appliance. Each module builds one library; LAYERS lists their dependencies.
 cmake_minimum_required(VERSION 3.25)
+include(cmake/llvm.cmake)
 project(neuwerk VERSION 0.1.0 LANGUAGES C CXX)
 
 set(CMAKE_CXX_STANDARD 20)
@@ -13,6 +14,9 @@ option(NW_COVERAGE "instrument for gcov" OFF)
 set(NW_SANITIZE "" CACHE STRING "sanitizers for the whole build, for example address,undefined")
 
 add_compile_options(-Wall -Wextra -Wno-missing-field-initializers)
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)
+	add_compile_options(-fsigned-char) # as on x86-64, where the parsers are tested and fuzzed
+endif()
 add_link_options(-Wl,-z,relro,-z,now)
 if(NW_SANITIZE)
 	add_compile_options(-fsanitize=${NW_SANITIZE} -fno-sanitize-recover=undefined -fno-omit-frame-pointer)

@@ -2,7 +2,7 @@
 #
 # The crates are in build/crates, where scripts/install-deps puts them. The Rust part is the same in every preset
 # (optimised, not instrumented): cargo works once, in build/rust, and each build folder gets a copy.
-find_program(NW_CARGO cargo HINTS $ENV{HOME}/.cargo/bin)
+find_program(NW_CARGO cargo HINTS /usr/lib/rust-1.82/bin $ENV{HOME}/.cargo/bin) # Ubuntu keeps the first out of PATH.
 if(NOT NW_CARGO)
 	message(FATAL_ERROR "cargo is missing: run scripts/install-deps")
 endif()
@@ -19,6 +19,11 @@ replace-with = "fetched"
 directory = "@crates@"
 ]])
 
+	cmake_path(GET NW_CARGO PARENT_PATH toolchain)
+	if(NW_RUST_TARGET)
+		set(target_option --target ${NW_RUST_TARGET})
+	endif()
+
 	set(patterns)
 	foreach(crate cmake/rust userspace/store/consensus/raft_core userspace/store/consensus/raft_core/rand-shim userspace/cluster/fabric/swim_core)
 		list(APPEND patterns ${crate}/Cargo.* ${crate}/src/*.rs)
@@ -29,10 +34,10 @@ directory = "@crates@"
 		COMMAND ${CMAKE_SOURCE_DIR}/scripts/lib/fetch_crates.py --verify
 		# A home of its own and a clean environment: nothing of the caller's settings changes what is built, or where.
 		COMMAND
-			${CMAKE_COMMAND} -E env --unset=RUSTFLAGS --unset=CARGO_BUILD_TARGET
+			${CMAKE_COMMAND} -E env --unset=RUSTFLAGS --unset=CARGO_BUILD_TARGET RUSTC=${toolchain}/rustc
 			CARGO_HOME=${shared}/home ${NW_CARGO} --config ${cargo_config} build --release --locked --offline --quiet
-			-j1 --target-dir ${shared}
-		COMMAND ${CMAKE_COMMAND} -E copy ${shared}/release/libnw_rust.a ${library}
+			-j1 --target-dir ${shared} ${target_option}
+		COMMAND ${CMAKE_COMMAND} -E copy ${shared}/${NW_RUST_TARGET}/release/libnw_rust.a ${library}
 		DEPENDS ${sources} ${cargo_config}
 		WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}/cmake/rust
 		COMMENT "Building the Rust cores with cargo"

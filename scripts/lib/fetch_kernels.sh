@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # Unpacks the kernels of the QEMU tests into ~/.cache/neuwerk/kernels; none is installed on this machine.
 #
-# `stock` is Debian 12's cloud kernel, `newer` its backport, which a mirror may lack. With the argument
+# `stock` is Debian's cloud kernel, `newer` that of Linux 6.12, which a mirror may lack. With the argument
 # `image`, it also fetches the kernel of the VM image, which has the drivers of more cards. With `full`, it fetches
-# Debian 12's ordinary kernel, which has PPP. Remove a folder for a fresh one.
+# Debian's ordinary kernel, which has PPP. Remove a folder for a fresh one.
 set -euo pipefail
+. "$(dirname "$(realpath "$0")")/platform.sh"
 kernels=${XDG_CACHE_HOME:-$HOME/.cache}/neuwerk/kernels
 mkdir -p "$kernels"
 
@@ -25,6 +26,6 @@ fetch() {
 
 fetch stock linux-image-cloud-amd64 || { apt-get -qq update && fetch stock linux-image-cloud-amd64; } ||
 	echo "install-deps: apt did not get linux-image-cloud-amd64: the tests in QEMU are skipped" >&2
-fetch newer linux-image-6.12-cloud-amd64 || echo "install-deps: no newer kernel: its tests are skipped"
-[ "${1:-}" != image ] || fetch image linux-image-6.12-amd64 || echo "install-deps: apt did not get linux-image-6.12-amd64" >&2
+fetch newer "$nw_linux_6_12-cloud-amd64" || echo "install-deps: no newer kernel: its tests are skipped"
+[ "${1:-}" != image ] || fetch image "$nw_linux_6_12-amd64" || echo "install-deps: apt did not get $nw_linux_6_12-amd64" >&2
 [ "${1:-}" != full ] || fetch full linux-image-amd64 || echo "install-deps: apt did not get linux-image-amd64" >&2

@@ -65,7 +65,7 @@ nw_enable_transmit() {
 	local folder
 	folder=$(mktemp -d)
 	mount -t bpf bpf "$folder"
-	clang-16 -target bpf -O2 -x c -c -o "$folder.o" - <<-C
+	"$(dirname "${BASH_SOURCE[0]}")/llvm" clang -target bpf -O2 -x c -c -o "$folder.o" - <<-C
 		__attribute__((section("xdp"))) int pass(void *context) { return 2; /* XDP_PASS */ }
 	C
 	bpftool prog load "$folder.o" "$folder/pass" type xdp

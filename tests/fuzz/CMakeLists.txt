@@ -1,4 +1,4 @@
-# Fuzz targets: NAME_fuzz.cpp becomes the program NAME_fuzz in the preset `fuzz` (clang-16, libFuzzer, ASan, UBSan).
+# Fuzz targets: NAME_fuzz.cpp becomes the program NAME_fuzz in the preset `fuzz` (clang, libFuzzer, ASan, UBSan).
 #
 # `scripts/test fuzz` builds the target `fuzzers` and runs every program for NW_FUZZ_SECONDS, starting from
 # tests/fuzz/corpus/NAME/ where that exists.

@@ -14,6 +14,9 @@ nw_module(poller
 # DPDK statically, and only the parts that we use: the shared build loads every driver it finds at start.
 # Drivers register themselves in constructors, hence whole-archive.
 set(dpdk_parts net_af_xdp bus_vdev mempool_ring ethdev net mbuf mempool ring meter kvargs telemetry eal)
+if(DPDK_VERSION VERSION_GREATER_EQUAL 23.11)
+	list(APPEND dpdk_parts log)
+endif()
 list(TRANSFORM dpdk_parts PREPEND -l:librte_)
 list(TRANSFORM dpdk_parts APPEND .a)
 add_library(nw_dpdk INTERFACE)

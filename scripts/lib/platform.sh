@@ -1,0 +1,33 @@
+# Names the tools and packages that differ between the supported distributions. Source it.
+# shellcheck disable=SC2034
+# shellcheck source=/dev/null
+read -r nw_release nw_distribution < <(. "${DPKG_ROOT:-}/etc/os-release" &&
+	echo "${UBUNTU_CODENAME:-${VERSION_CODENAME:-unknown}} $PRETTY_NAME")
+
+# Debian 13. A distribution that is not listed below gets these names too.
+nw_llvm=19 nw_clang_tidy=22
+nw_boost=(libboost-dev libboost-json-dev)
+nw_rust=(cargo rustc) nw_rust_library=libstd-rust-dev
+nw_bpftool=bpftool nw_perf=linux-perf nw_promtool=promtool
+nw_browser=(chromium-headless-shell chromium-driver)
+nw_glewlwyd_libraries=(libcbor0.10 libconfig11 libhoel1.4t64 libiddawc1.1t64 liboath0t64)
+nw_linux_6_12=linux-image
+
+case $nw_release in
+bookworm)
+	nw_llvm=16
+	nw_boost=(libboost1.81-dev libboost-json1.81-dev)
+	nw_rust=(cargo-web rustc-web) nw_rust_library=libstd-rust-web-dev
+	nw_promtool=prometheus
+	nw_glewlwyd_libraries=(libcbor0.8 libconfig9 libhoel1.4 libiddawc1.1 liboath0)
+	nw_linux_6_12=linux-image-6.12
+	;;
+noble)
+	nw_llvm=18 nw_clang_tidy=19
+	nw_rust=(cargo-1.82 rustc-1.82)
+	nw_bpftool=linux-tools-$(uname -r) nw_promtool=prometheus
+	nw_perf=$nw_bpftool
+	nw_browser=() # Ubuntu has Chromium only as a snap, so the console tests are skipped.
+	nw_glewlwyd_libraries=(libcbor0.10 libconfig9 libhoel1.4t64 libiddawc1.1t64 liboath0t64)
+	;;
+esac
