@@ -27,11 +27,11 @@ TEST_CASE("an empty document gets its lists and the default that it is read with
 	      R"({"default_policy":"deny","source_groups":[]})");
 }
 
-TEST_CASE("spelling and typing stay, absent keys appear, unknown keys go")
+TEST_CASE("spelling and typing stay, absent keys appear, unused unknown keys go")
 {
-	const auto result = accepted(R"({"colour":1,"default_policy":"Allow","source_groups":[
+	const auto result = accepted(R"({"colour":null,"default_policy":"Allow","source_groups":[
 		{"id":"a","mode":"enforce","sources":{"ips":[" 10.0.0.1 "]},"rules":[
-			{"id":"r","action":"DENY","weight":2,"match":{"proto":6,"dst_ports":[443,"80-81"]}}]}]})");
+			{"id":"r","action":"DENY","weight":[],"match":{"proto":6,"dst_ports":[443,"80-81"]}}]}]})");
 	CHECK(result.stored ==
 	      R"({"default_policy":"Allow","source_groups":[{"id":"a","priority":null,"mode":"enforce",)"
 	      R"("sources":{"cidrs":[],"ips":[" 10.0.0.1 "],"kubernetes":[]},"rules":[{"id":"r",)"

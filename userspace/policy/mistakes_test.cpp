@@ -130,12 +130,19 @@ TEST_CASE("merge keys merge; what is written beside them wins")
 	CHECK(contains(refusal(R"({"default_policy": "deny", "<<": {}})", Syntax::json), "unknown key"));
 }
 
-TEST_CASE("records of a newer member are read, whatever else they say")
+TEST_CASE("a stored policy is refused if it uses a key of a newer release")
 {
-	const std::string document = with_match("proto: tcp, novelty: 1");
-	CHECK(policy::parse(document, Syntax::yaml));
-	CHECK(refusal(document, Syntax::yaml, Writer::record) == "accepted");
-	CHECK(contains(refusal(document, Syntax::yaml, Writer::client), "novelty"));
+	for (const char *used :
+	     {"novelty: [a]", "novelty: false", "novelty: {}", "tls: {mode: metadata, novelty: 1}"})
+		CHECK(contains(
+			refusal(with_match(std::string("proto: tcp, ") + used), Syntax::yaml, Writer::record),
+			"novelty"));
+	CHECK(contains(refusal("{source_groups: [], novelty: 1}", Syntax::yaml, Writer::record),
+		       "newer release"));
+	for (const char *unused : {"proto: tcp, novelty: []", "proto: tcp, novelty: null"}) {
+		CHECK(refusal(with_match(unused), Syntax::yaml, Writer::record) == "accepted");
+		CHECK(contains(refusal(with_match(unused), Syntax::yaml, Writer::client), "novelty"));
+	}
 }
 
 TEST_CASE("a selector that is there and empty is refused, as it would match everything")

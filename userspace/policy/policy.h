@@ -35,7 +35,7 @@ enum class Syntax { json, yaml };
 enum class Writer {
 	person, // or a generator: unknown keys are refused, and selectors that are there but empty
 	client, // a program that always sends every key: empty selectors select everything
-	record, // a member of the cluster, perhaps a newer one: what is unknown is ignored
+	record, // a member of the cluster, perhaps a newer one: an unknown key must be unused
 };
 
 // Fails with invalid_argument; `what` starts with the code of spec/dataplane §1.3 and the path of the field:

@@ -116,14 +116,21 @@ Object::Object(Reading &reading, const Node &node, const Path &path, Kind kind)
 
 Object::~Object()
 {
-	if (reading_.writer() == Writer::record || has_failed_before_)
+	if (has_failed_before_)
 		return;
+	// A release stores its unused keys as null or as an empty list.
+	const bool is_stored = reading_.writer() == Writer::record;
+	const auto is_unused = [&](std::string_view key) {
+		const Node *value = member(node_, key);
+		return !value || value->kind() == Node::Kind::null ||
+		       (value->kind() == Node::Kind::array && value->items().empty());
+	};
 	std::vector<std::string_view> unknown;
 	std::size_t unknown_count = 0;
 	for (const Node &key : node_.keys())
 		if (!key.text().starts_with(note_prefix) &&
 		    std::ranges::find(known_, key.text(), &Key::name) == known_.end() &&
-		    unknown_count++ < unknown_keys_shown_count)
+		    !(is_stored && is_unused(key.text())) && unknown_count++ < unknown_keys_shown_count)
 			unknown.push_back(key.text());
 	if (unknown.empty())
 		return;
@@ -131,7 +138,8 @@ Object::~Object()
 	for (const Key &key : known_)
 		known.push_back(key.name);
 	reading_.explain("E_KEY", {path_, unknown.front()},
-			 words_of_unknown_keys(unknown, unknown_count, known));
+			 words_of_unknown_keys(unknown, unknown_count, known) +
+				 (is_stored ? "; a newer release may have written it" : ""));
 }
 
 bool is_normal_form(const Node &object, std::span<const Key> keys)
