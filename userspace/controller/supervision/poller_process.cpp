@@ -4,6 +4,7 @@
 #include "base/fd.h"
 #include "base/files.h"
 #include "base/text.h"
+#include "controller/supervision/program_files.h"
 #include "controller/supervision/spawn.h"
 
 #include <fcntl.h>
@@ -13,7 +14,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <array>
 #include <cerrno>
 #include <csignal>
 #include <cstring>
@@ -21,23 +21,9 @@
 
 namespace neuwerk::daemon {
 
-namespace {
-
-std::string own_directory()
-{
-	std::array<char, 4096> path{};
-	const ssize_t bytes = readlink("/proc/self/exe", path.data(), path.size() - 1);
-	const std::string self(path.data(), bytes > 0 ? static_cast<std::size_t>(bytes) : 0);
-	return self.substr(0, self.rfind('/'));
-}
-
-} // namespace
-
 PollerProcess poller_of(const Config &config)
 {
-	const std::string program = config.dataplane.poller_binary.empty()
-					    ? own_directory() + "/neuwerk-dataplane"
-					    : config.dataplane.poller_binary;
+	const std::string program = program_path(config.dataplane.poller_binary, "neuwerk-dataplane");
 	return PollerProcess({program, "--bpffs", config.paths.bpffs, "--run", config.paths.run,
 			      "--log-level", std::string(log::name(config.log_level))},
 			     config.paths.run + "/dataplane.lock", config.paths.run + "/dataplane.sock");

@@ -3,8 +3,7 @@
 
 #include "base/log.h"
 #include "base/text.h"
-
-#include <sys/stat.h>
+#include "controller/supervision/program_files.h"
 
 #include <csignal>
 #include <filesystem>
@@ -18,24 +17,12 @@ constexpr Duration end_period = std::chrono::milliseconds(5);
 constexpr Duration tick_period = std::chrono::milliseconds(20);
 constexpr mode_t note_mode = 0644;
 
-// Changes with every installation.
-std::string file_identity(const std::filesystem::path &path)
-{
-	struct stat file {};
-	if (stat(path.c_str(), &file) != 0)
-		return "absent";
-	return text(file.st_dev, ':', file.st_ino, ':', file.st_mtim.tv_sec, '.', file.st_mtim.tv_nsec);
-}
-
 std::string note_of(const Config &config, const Facts &facts)
 {
-	std::error_code code;
-	const std::filesystem::path self = std::filesystem::read_symlink("/proc/self/exe", code);
-	const std::string &poller = config.dataplane.poller_binary;
-	std::string note = text("neuwerkd ", file_identity(self), "\npoller ",
-				file_identity(poller.empty() ? self.parent_path() / "neuwerk-dataplane"
-							     : std::filesystem::path(poller)),
-				"\nlog ", log::name(config.log_level), "\npins ", config.paths.bpffs, '\n');
+	const std::string poller = program_path(config.dataplane.poller_binary, "neuwerk-dataplane");
+	std::string note = text("neuwerkd ", file_identity("/proc/self/exe"), "\npoller ",
+				file_identity(poller), "\nlibraries ", libraries_identity(poller), "\nlog ",
+				log::name(config.log_level), "\npins ", config.paths.bpffs, '\n');
 	for (std::size_t i = 0; i < facts.size(); i++) {
 		const dataplane::PortSpec &port = config.dataplane.ports[i];
 		note += text("port ", port.interface, ' ', facts[i].index, ' ', int{port.side}, ' ',

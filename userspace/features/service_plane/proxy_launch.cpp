@@ -5,33 +5,14 @@
 #include "cluster/enrolment/enrolment.h"
 #include "controller/config/proxy_ports.h"
 #include "controller/config/proxy_socket.h"
+#include "controller/supervision/program_files.h"
 #include "features/service_plane/proxy_config.h"
 
 #include <sched.h>
-#include <sys/stat.h>
-
-#include <filesystem>
 
 namespace neuwerk::daemon {
 
 namespace {
-
-// Changes when the file is replaced or written. Empty: it does not exist.
-std::string version_of_file(const std::string &path)
-{
-	struct stat file {};
-	if (stat(path.c_str(), &file) != 0)
-		return "";
-	return text(file.st_ino, ':', file.st_mtim.tv_sec, '.', file.st_mtim.tv_nsec);
-}
-
-std::string proxy_binary_of(const ProxyConfig &proxy)
-{
-	std::error_code code;
-	if (!proxy.binary.empty())
-		return proxy.binary;
-	return std::filesystem::read_symlink("/proc/self/exe", code).parent_path() / "neuwerk-proxy";
-}
 
 std::uint32_t thread_count_of(const ProxyConfig &proxy)
 {
@@ -47,12 +28,20 @@ ProxyLaunch proxy_launch_of(const Config &config, const Facts &facts)
 {
 	const auto &proxy = config.of<ProxyConfig>();
 	const PathsConfig &paths = config.paths;
-	std::vector<std::string> command{
-		proxy_binary_of(proxy),       "--bpffs",    paths.bpffs, "--run", paths.run, "--threads",
-		text(thread_count_of(proxy)), "--hold-syns"};
-	const std::string binary_version = version_of_file(command.front());
-	std::string tag = text(binary_version, ',', version_of_file(paths.bpffs + "/proxy_listeners"), ',',
-			       proxy.threads, ',', proxy.port, ',', version_of_file(paths.bpffs + "/config"));
+	std::vector<std::string> command{program_path(proxy.binary, "neuwerk-proxy"),
+					 "--bpffs",
+					 paths.bpffs,
+					 "--run",
+					 paths.run,
+					 "--threads",
+					 text(thread_count_of(proxy)),
+					 "--hold-syns"};
+	const std::string binary_version = file_identity(command.front());
+	// A new proxy ends the proxied connections, so an updated library waits for a restart of neuwerkd.
+	static const std::string libraries = libraries_identity(command.front());
+	std::string tag =
+		text(binary_version, ',', libraries, ',', file_identity(paths.bpffs + "/proxy_listeners"),
+		     ',', proxy.threads, ',', proxy.port, ',', file_identity(paths.bpffs + "/config"));
 	if (!proxy.upstream_ca.empty())
 		command.insert(command.end(), {"--upstream-ca", proxy.upstream_ca});
 	if (const auto [first, count] = proxy_ports_of(config.dataplane); count != 0) {

@@ -203,7 +203,7 @@ Result<> ProxyRunner::supervise(State &state, const v1::ProxySettings &given)
 		return tl::unexpected(status.error());
 	if (is_outdated)
 		return fail(ErrorKind::unavailable,
-			    "the proxy is being replaced: its binary or options changed");
+			    "the proxy is being replaced: its binary, libraries or options changed");
 	if (auto sent = send_blocks(*client_, status->pid()); !sent)
 		return sent;
 	v1::ProxySettings settings = proxy_settings_of(deps_.config, *facts);

@@ -1,0 +1,17 @@
+// Finds the programs that neuwerkd starts, and detects updates of them and of their libraries.
+#pragma once
+
+#include <string>
+
+namespace neuwerk::daemon {
+
+// Returns `configured`, or the program `name` in the directory of neuwerkd.
+[[nodiscard]] std::string program_path(const std::string &configured, const char *name);
+
+// Changes when the file is replaced or written. It is empty if the file does not exist.
+[[nodiscard]] std::string file_identity(const std::string &path);
+
+// Changes when a shared library that the program would load is replaced. It takes some milliseconds.
+[[nodiscard]] std::string libraries_identity(const std::string &program);
+
+} // namespace neuwerk::daemon
