@@ -5,6 +5,7 @@
 #include "base/address.h"
 #include "base/spelling.h"
 #include "base/text.h"
+#include "base/version/version.h"
 #include "client/client.h"
 #include "corrections.h"
 
@@ -81,7 +82,7 @@ void build(Tree &tree)
 {
 	tree.apps[""] = &tree.root;
 	tree.root.allow_extras()->require_subcommand(0, 1);
-	tree.root.set_version_flag("--version", "neuwerkctl " NW_VERSION);
+	tree.root.set_version_flag("--version", std::string("neuwerkctl ") + build_version);
 	for (const Option &option : global_options())
 		add_option(tree, "", option);
 	for (const Command &command : all_commands()) {

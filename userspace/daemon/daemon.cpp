@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/text.h"
+#include "base/version/version.h"
 #include "daemon/listeners/listeners.h"
 #include "daemon/start_failures.h"
 #include "controller/supervision/notify.h"
@@ -25,7 +26,8 @@ constexpr auto drain_pause = 250ms;
 
 Daemon::Daemon(const std::string &config_path, const Config &config, Enforcer &enforcer,
 	       StandingPoller &poller, Notify &notify)
-    : context_{config, config_path, NW_VERSION, files_, clock_, loop_, enforcer, poller, notify, *registry_},
+    : context_{config, config_path, build_version, files_, clock_,
+	       loop_,  enforcer,    poller,        notify, *registry_},
       core_(create_components(*registry_, context_))
 {
 }

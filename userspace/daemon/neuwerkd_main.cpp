@@ -1,5 +1,6 @@
 // The program neuwerkd: its command line.
 #include "base/error_codes.h"
+#include "base/version/version.h"
 #include "cluster/raft/transport/transport.h"
 #include "controller/config/config.h"
 #include "daemon/neuwerkd.h"
@@ -135,7 +136,7 @@ int run_command_line(int argc, char **argv)
 	add_cluster_flags(app, flags);
 	std::string take_over_flag;
 	add_choice(app, "--take-over", take_over_flag);
-	app.set_version_flag("--version", "neuwerkd " NW_VERSION);
+	app.set_version_flag("--version", std::string("neuwerkd ") + build_version);
 	CLI::App *uninstall =
 		app.add_subcommand("uninstall", "detach the XDP programs and remove all pinned maps");
 	const auto [check, explain] = add_config_verbs(app);

@@ -1,4 +1,3 @@
 # Readiness, metrics, events, findings, explanations and support archives.
-nw_component(status LINK nw_cluster_node nw_fabric_node nw_leaderless_node nw_dns nw_preview nw_blocklist nw_usage nw_named_sets)
+nw_component(status LINK nw_version nw_cluster_node nw_fabric_node nw_leaderless_node nw_dns nw_preview nw_blocklist nw_usage nw_named_sets)
 nw_threads(status_test)
-target_compile_definitions(nw_status PRIVATE NW_VERSION="${PROJECT_VERSION}")

@@ -3,6 +3,7 @@
 
 #include "base/address.h"
 #include "base/text.h"
+#include "base/version/version.h"
 #include "controller/config/proxy_ports.h"
 #include "controller/diagnosis/event_streams.h"
 #include "dataplane/events/flow_filter.h"
@@ -45,7 +46,7 @@ void add_counters(const char *stage, const dataplane::VerdictCounts &counts, v1:
 v1::NodeStatusReply reply_of(NodeStatus &status)
 {
 	v1::NodeStatusReply reply;
-	reply.set_version(NW_VERSION);
+	reply.set_version(build_version);
 	reply.set_pid(static_cast<std::uint64_t>(getpid()));
 	reply.set_generation(status.generation);
 	reply.set_revision(status.policy.revision);
