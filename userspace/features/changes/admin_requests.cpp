@@ -51,6 +51,13 @@ AdminRequest describe_request(bool is_login, std::string_view summary, const api
 	return described;
 }
 
+// The banner of the VM image asks for its link every few seconds. A login with that link is reported.
+bool is_from_banner(const api::Request &request)
+{
+	return request.path == "/api/v1/local/login-links" &&
+	       small_object(request.body)["first_login"] == true;
+}
+
 // Each kind of login ends with a session cookie. Returns an empty subject if the response has none.
 identity::Subject subject_of_login(const api::Response &response, const api::Authenticate &authenticate)
 {
@@ -77,6 +84,8 @@ void watch_admin_requests(api::Routes &routes, api::ServerOptions &options,
 		route.handle = [report, is_login, summary = route.documentation.summary, authenticate,
 				handle = std::move(route.handle)](const api::Call &call) {
 			api::Response response = handle(call);
+			if (is_from_banner(call.request))
+				return response;
 			report(describe_request(is_login, summary, call.request,
 						is_login ? subject_of_login(response, authenticate)
 							 : call.subject,
