@@ -35,6 +35,7 @@ install(FILES README.md CONTRIBUTING.md CHANGELOG.md LAYERS LICENSE DESTINATION 
 install(FILES bpf/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR}/bpf)
 install(DIRECTORY docs monitoring DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(FILES ${packaging}/config.yaml ${packaging}/kubernetes-rbac.yaml DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
+install(DIRECTORY ${packaging}/container/compose DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
 
 # nw_man_page(NAME SECTION PAGE): from a page of docs/reference.
 set(man_pages)

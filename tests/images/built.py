@@ -10,7 +10,7 @@ from lab.appliance import BINARIES, ROOT, measured
 
 os.environ.setdefault("SOURCE_DATE_EPOCH", "1790000000")  # a commit between two builds must not change the result
 KEPT = BINARIES.parent / "images-under-test"
-INPUTS = ["vm-images", "userspace/packaging", "scripts/package"]
+INPUTS = ["vm-images", "userspace/packaging", "scripts/package", "scripts/lib/packaging"]
 
 
 def run(*words: object) -> str:
@@ -33,6 +33,11 @@ def made(name: str, *command: object, programs: str = "neuwerk*") -> Path:
 
 def packages(revision: int = 1) -> Path:
     return made(f"packages-{revision}", ROOT / "scripts/package", "--build", BINARIES.parent, "--revision", revision)
+
+
+def portable(suffix: str) -> Path:
+    """Returns the archive (tar.gz) or the container image (oci.tar)."""
+    return next(made("portable", ROOT / "scripts/package", "archive", "oci", "--build", BINARIES.parent).glob(f"*.{suffix}"))
 
 
 def appliance_image(suffix: str = "qcow2") -> Path:

@@ -11,6 +11,8 @@ from pathlib import Path
 from lab.hosts import Host
 
 CPU = "Westmere"  # It has the SSE 4.2 that DPDK needs, and is emulated faster than a CPU with AVX.
+X86 = ("qemu-system-x86_64", "-cpu", CPU, "-M", "q35")
+ARM64 = ("qemu-system-aarch64", "-cpu", "neoverse-n1", "-M", "virt")
 VIRTIO = "virtio-net-pci"
 TUNSETIFF, IFF_TAP, IFF_MULTI_QUEUE, IFF_NO_PI, IFF_VNET_HDR = 0x400454CA, 0x2, 0x100, 0x1000, 0x4000
 TUNSETQUEUE, IFF_ATTACH_QUEUE = 0x400454D9, 0x200
@@ -57,11 +59,11 @@ class Qemu:
     """
 
     def __init__(self, folder: Path, number: int, words: Sequence[object], cards: Sequence[Tap | Cable], memory_mib: int,
-                 counts_instructions: bool = False):
+                 counts_instructions: bool = False, machine: Sequence[str] = X86):
         folder.mkdir(parents=True, exist_ok=True)
         self._console = folder / "console"
         timing = ["-accel", "tcg", "-icount", "shift=0"] if counts_instructions else ["-accel", "tcg,thread=multi"]
-        command = ["qemu-system-x86_64", *timing, "-cpu", CPU, "-M", "q35", "-m", memory_mib,
+        command = [*machine, *timing, "-m", memory_mib,
                    "-nodefaults", "-no-user-config", "-display", "none", "-device", "virtio-rng-pci",
                    "-serial", f"file:{self._console}", *words]
         self._fds: list[int] = []  # of the taps

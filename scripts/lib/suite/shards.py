@@ -20,7 +20,7 @@ RAFT = ("userspace/store/consensus/", "userspace/store/state/", "userspace/clust
         "userspace/cluster/enrolment/", "userspace/controller/modes/raft/", "userspace/base/storage/")
 FABRIC = ("userspace/cluster/fabric/", "userspace/controller/modes/fabric/", "userspace/features/sessions/", "userspace/features/blocklist/")
 SIMULATORS = ["simulator_test", "cluster_simulator_test"]
-PACKAGING = ("userspace/packaging/", "vm-images/", "scripts/package", "cmake/install", "tests/images/")
+PACKAGING = ("userspace/packaging/", "vm-images/", "scripts/package", "scripts/lib/packaging/", "cmake/install", "tests/images/")
 PARSERS = ("tests/fuzz/", "bpf/path/", *(f"userspace/{module}/" for module in (
     "base", "policy", "dataplane/requests", "features/dns", "proxy/protocols", "store/identity", "cluster",
     "api/http", "api/handling", "controller/config")))
@@ -92,14 +92,16 @@ SHARDS = [
     Stage("soak-fabric-split", Soak(["fabric_state"], environment={"NW_CASES": "Caches.*"}), 11, FABRIC),
     Stage("soak-fabric-loss", Soak(["fabric_state"], environment={"NW_CASES": "Loss.*", "NW_LOSS_SECONDS": "540"}), 10, FABRIC),
     Stage("images-packages", images("images_debian_packages", "images_packages"), 10, PACKAGING),
+    Stage("images-portable", images("images_archive", "images_container"), 4, (*PACKAGING, "userspace/controller/supervision/")),
     Stage("images-appliance", images("images_single"), 10, PACKAGING),
     Stage("images-cluster", images("images_cluster"), 8, PACKAGING),
     Stage("images-formats", images("images_formats", "images_same_bytes"), 8, PACKAGING),
     *(Stage(f"images-platforms-{part}", images("images_platforms", part=f"{part}/2"), 10, (*PACKAGING, "userspace/dataplane/publish/"))
       for part in (1, 2)),
 ]
-# The tests of soak-cluster and soak-fabric-loss at their full length, which no CI run has the time for.
+# No CI run has the time for a build for arm64, or for soak-cluster and soak-fabric-loss at their full length.
 ENDURANCE = [
+    Stage("arm64", images("images_arm64"), 30),
     Stage("endurance-cluster", Soak(["e2e_cluster_random_faults"]), 35, is_idle=True),
     Stage("endurance-fabric", Soak(["fabric_state"], environment={"NW_CASES": "Loss.*"}), 62, is_idle=True),
 ]
