@@ -38,7 +38,7 @@ if(NW_FUZZ)
 endif()
 
 # The packages that several modules use. A module finds the others itself.
-find_package(Boost 1.81 REQUIRED COMPONENTS json)
+find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 foreach(package CLI11 doctest OpenSSL PkgConfig Protobuf Threads)
 	find_package(${package} REQUIRED)

@@ -9,6 +9,7 @@ import json
 import os
 import re
 import shlex
+import shutil
 import subprocess
 import tempfile
 from collections.abc import Iterator
@@ -18,7 +19,7 @@ from typing import NamedTuple
 
 import unity
 
-PROGRAM = "clang-tidy-22"  # older ones look through the headers of the system, too
+PROGRAM = "clang-tidy-22" if shutil.which("clang-tidy-22") else "clang-tidy-19"  # Ubuntu's is slower: it reads the system headers too.
 CONFIG = Path(".clang-tidy")
 REMEMBERED_LIMIT = 20_000  # versions of files, the newest
 INCLUDE_FOLDERS = [Path(name) for name in ("userspace", "bpf", "cli", "tests", ".")]

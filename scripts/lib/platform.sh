@@ -12,10 +12,11 @@ nw_bpftool=bpftool nw_perf=linux-perf nw_promtool=promtool
 nw_browser=(chromium-headless-shell chromium-driver)
 nw_glewlwyd_libraries=(libcbor0.10 libconfig11 libhoel1.4t64 libiddawc1.1t64 liboath0t64)
 nw_linux_6_12=linux-image
+nw_formatter=() # Other versions than 16 format differently.
 
 case $nw_release in
 bookworm)
-	nw_llvm=16
+	nw_llvm=16 nw_formatter=(clang-format-16)
 	nw_boost=(libboost1.81-dev libboost-json1.81-dev)
 	nw_rust=(cargo-web rustc-web) nw_rust_library=libstd-rust-web-dev
 	nw_promtool=prometheus
@@ -23,7 +24,7 @@ bookworm)
 	nw_linux_6_12=linux-image-6.12
 	;;
 noble)
-	nw_llvm=18 nw_clang_tidy=19
+	nw_llvm=18 nw_clang_tidy=19 nw_formatter=(clang-format-16)
 	nw_rust=(cargo-1.82 rustc-1.82)
 	nw_bpftool=linux-tools-$(uname -r) nw_promtool=prometheus
 	nw_perf=$nw_bpftool

@@ -33,13 +33,14 @@ class Pretence(unittest.TestCase):
 class InstallDeps(Pretence):
     """One package is missing: jq, unless a test says otherwise."""
 
-    def install(self, *groups: str, apt_get: str = "", update: str = "", missing: str = "jq") -> subprocess.CompletedProcess:
+    def install(self, *groups: str, apt_get: str = "", update: str = "", missing: str = "jq", release: str = "bookworm") -> subprocess.CompletedProcess:
         self.pretend("bin/id", "echo 0")
         self.pretend("bin/dpkg-query", "shift 2; for each; do "
                                        f'[ $each = {missing} ] || echo "$each install ok installed"; done; exit 1')
         self.pretend("bin/dpkg", "exit 0")
         self.pretend("bin/apt-get", 'echo "$*" >>"$FOLDER/asked"\n'
-                                    f'case "$*" in install*) {apt_get or ":"} ;; update*) {update or ":"} ;; esac')
+                                    'case "$*" in *--simulate*) echo "Inst jq (1.6)"; echo "Inst systemd [252.1] (252.2)" ;; '
+                                    f'install*) {apt_get or ":"} ;; update*) {update or ":"} ;; esac')
         for name in ("systemctl", "update-rc.d"):
             self.pretend(f"bin/{name}", f'echo "{name} $*" >>"$FOLDER/asked"')
         self.pretend("scripts/lib/fetch_crates.py", "echo crates fetched")
@@ -48,7 +49,11 @@ class InstallDeps(Pretence):
         self.pretend("scripts/lib/fetch_glewlwyd.sh", "exit 0")
         self.pretend("scripts/lib/fetch_kernels.sh", "exit 0")
         self.pretend("scripts/lib/fetch_promtool.sh", "exit 0")
+        self.pretend("etc/os-release", f"VERSION_CODENAME={release} PRETTY_NAME='Some Linux'")
+        self.pretend("lib/systemd/system/ssh.service", "")
         (self.folder / "usr" / "sbin").mkdir(parents=True, exist_ok=True)
+        for name in ("apt.sh", "platform.sh"):
+            shutil.copy(SCRIPTS / "lib" / name, self.folder / "scripts/lib")
         shutil.copy(SCRIPTS / "install-deps", self.folder / "scripts")
         return self.run_bash(self.folder / "scripts" / "install-deps", *groups)
 
@@ -78,6 +83,15 @@ class InstallDeps(Pretence):
                 self.assertEqual(done.returncode, 0, done.stderr)
                 self.assertEqual(package in self.asked(), not words or bool(set(words) & set(groups)), (package, words))
 
+    def test_each_distribution_gets_its_own_names(self) -> None:
+        for release, compiler in (("bookworm", "clang-16"), ("trixie", "clang-19"), ("noble", "clang-18")):
+            self.assertIn(compiler, self.install("demo", missing=compiler, release=release).stdout)
+        self.assertNotIn("bpftool", self.install("demo", missing="bpftool", release="noble").stdout)
+
+    def test_a_required_upgrade_is_named_before_it_happens(self) -> None:
+        self.assertRegex(self.install(apt_get="echo Unpacking jq").stdout, r"1 packages are new\n.*upgrade of: systemd\n.*Unpacking")
+        self.assertIn("--no-upgrade --no-remove -y", self.asked())
+
     def test_an_unknown_group_is_refused_with_the_usage(self) -> None:
         done = self.install("dmeo")
         self.assertEqual((done.returncode, self.asked()), (2, ""))
@@ -90,12 +104,12 @@ class InstallDeps(Pretence):
     def test_a_server_starts_neither_when_it_is_installed_nor_at_boot(self) -> None:
         policy = self.folder / "usr" / "sbin" / "policy-rc.d"
         ask = 'for each in nginx.service etcd ssh; do "$DPKG_ROOT/usr/sbin/policy-rc.d" $each start; echo $each $?; done >"$FOLDER/policy"'
-        done = self.install("bench", missing="nginx-light", apt_get=ask)
+        done = self.install("bench", missing="nginx-light", apt_get=f'touch "$FOLDER/lib/systemd/system/nginx.service"; {ask}')
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertEqual((self.folder / "policy").read_text(), "nginx.service 101\netcd 101\nssh 0\n")
         self.assertFalse(policy.exists())
-        self.assertIn("systemctl disable nginx", self.asked())
-        self.assertNotIn("etcd", self.asked(), "it was there before")
+        self.assertIn("systemctl disable --no-reload nginx.service", self.asked())
+        self.assertNotIn("ssh", self.asked(), "it was there before")
 
     def test_a_policy_that_a_killed_run_left_forbids_nothing_and_is_replaced(self) -> None:
         policy = self.folder / "usr" / "sbin" / "policy-rc.d"
@@ -127,7 +141,7 @@ class InstallDeps(Pretence):
     def test_another_distribution_is_named(self) -> None:
         done = self.install(apt_get="echo E: Unable to locate package jq >&2; exit 100")
         self.assertEqual(done.returncode, 1)
-        self.assertIn("packages of Debian 12; this is ", done.stderr)
+        self.assertIn("this is Some Linux", done.stderr)
 
 
 class Privileges(Pretence):

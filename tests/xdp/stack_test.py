@@ -5,6 +5,7 @@ stack_test.py OBJECT PROGRAM
 import re
 import subprocess
 import sys
+from pathlib import Path
 
 LIMIT_BYTES, FRAME_STEP_BYTES = 512, 32
 FUNCTION = re.compile(r"^\w+ <(?!LBB)(\w+)>:$", re.MULTILINE)
@@ -13,7 +14,7 @@ CALL = re.compile(r"^ *(\d+):\tcall (\S+)\n(?:.*R_BPF_64_32\t(\S+))?", re.MULTIL
 
 
 def main(path: str, program: str) -> int:
-    listing = subprocess.check_output(["llvm-objdump-16", "-dr", "--no-show-raw-insn", path], text=True)
+    listing = subprocess.check_output([Path(__file__).parents[2] / "scripts/lib/llvm", "llvm-objdump", "-dr", "--no-show-raw-insn", path], text=True)
     parts = FUNCTION.split(listing)
     bodies = dict(zip(parts[1::2], parts[2::2], strict=True))
     starts = {int(body.partition(":")[0]): name for name, body in bodies.items() if name != program}
