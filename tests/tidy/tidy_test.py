@@ -140,6 +140,15 @@ class Tidy(unittest.TestCase):
         self.write("docs/page.md", "at most `queue_limit_count = 64` in `userspace/base/base.h`\n")
         self.expect("docs/page.md:1: says `queue_limit_count = 64`, which is not in userspace/base/base.h")
 
+    def test_the_limits_page_follows_the_table_of_constants(self):
+        page, source = "docs/reference/limits.md", "docs/internals/limits.md"
+        self.write(source, "## API\n\n| Body | 2 MiB | `a` |\n\n### Internal\n\n| Queue | 8 | `b` |\n\n"
+                           "## DNS\n\n| Chain | 16 | `c` |\n")
+        self.write(page, "## API\n\nProse.\n\n| Body | 1 MiB |\n")
+        self.expect(f"{page}: older than {source}")
+        self.assertEqual(self.tidy("--fix")[0], 0)
+        self.assertEqual((self.tree / page).read_text(), "## API\n\nProse.\n\n| Body | 2 MiB |\n\n## DNS\n\n| Chain | 16 |\n")
+
     def test_a_page_names_only_files_that_exist(self):
         self.write("docs/internals/life-of-a-packet.md", "first `bpf/gone.h`, then [there](gone.md)\n")
         self.expect("names `bpf/gone.h`")
