@@ -3,7 +3,7 @@ find_program(CLANG_BPF NAMES clang-${nw_llvm} REQUIRED)
 
 # nw_bpf_object(NAME SOURCE [FLAG…]): NAME.bpf.o, from C23 with warnings as errors, BTF included.
 function(nw_bpf_object name source)
-	if(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
+	if(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64" OR name MATCHES arm64)
 		set(bpf_target_arch arm64)
 	else()
 		set(bpf_target_arch x86)
@@ -27,6 +27,9 @@ nw_bpf_object(xdp_capture neuwerk.bpf.c -DNW_CAPTURES)
 nw_bpf_object(tc_capture generic.bpf.c -DNW_CAPTURES)
 nw_bpf_object(steer steer.bpf.c)
 nw_bpf_object(hold_syn hold_syn.bpf.c)
+# Only the tests use these two. The barriers of arm64 need more stack space.
+nw_bpf_object(xdp_arm64 neuwerk.bpf.c)
+nw_bpf_object(tc_arm64 generic.bpf.c)
 
 file(GLOB path_tests CONFIGURE_DEPENDS path/*_test.cpp)
 if(path_tests AND NOT NW_FUZZ)

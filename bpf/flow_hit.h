@@ -94,6 +94,20 @@ NW_STEP enum nw_verdict nw_evaluate_inbound_flow(struct nw_passage *passage,
 	return NW_VERDICT_dropped_flow_denied;
 }
 
+// Returns the flow's outbound tuple. In BPF the packet always matches the entry, and SNAT changes only the
+// last word of an address. Reading the rest from the packet keeps the entry's addresses off the stack.
+NW_STEP struct nw_tuple nw_tuple_to_evaluate([[maybe_unused]] const struct nw_tuple *packet,
+					     const struct nw_flow_line *line)
+{
+	struct nw_tuple tuple = nw_outbound_tuple(line);
+#ifdef __bpf__
+	tuple.source = nw_is_inbound(line) ? packet->destination : packet->source;
+	tuple.destination = nw_is_inbound(line) ? packet->source : packet->destination;
+	tuple.source.word_be[3] = line->inside.word_be[3];
+#endif
+	return tuple;
+}
+
 // Evaluates a flow after a change of the policy or of an address set. A denied flow is marked, and an event
 // notifies the poller. `sets_version` was read before this call, so a change during the walk is not missed.
 NW_STEP enum nw_verdict nw_reevaluate_flow(struct nw_passage *passage, const struct nw_flow_line *line,
@@ -105,7 +119,7 @@ NW_STEP enum nw_verdict nw_reevaluate_flow(struct nw_passage *passage, const str
 		return NW_VERDICT_forwarded_in_xdp;
 	}
 	nw_rmb();
-	struct nw_tuple tuple = nw_outbound_tuple(line);
+	struct nw_tuple tuple = nw_tuple_to_evaluate(&passage->packet.tuple, line);
 	enum nw_verdict verdict =
 		nw_load(&shared->zone) & NW_FLOW_INBOUND
 			? nw_evaluate_inbound_flow(passage, shared)

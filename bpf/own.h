@@ -12,9 +12,11 @@
 NW_STEP bool nw_is_rule_source(const struct nw_host_rule *rule, const struct nw_address *address)
 {
 	__u32 difference = 0;
-	for (int i = 0; i < 4; i++)
+	for (int i = 0; i < 4; i++) {
 		difference |= (nw_load(&address->word_be[i]) & rule->source_mask.word_be[i]) ^
 			      rule->source.word_be[i];
+		__asm__ __volatile__("" : "+r"(difference)); // clang 19 would put all words on the stack.
+	}
 	return !difference;
 }
 

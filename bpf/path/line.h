@@ -12,9 +12,12 @@
 
 #ifdef __bpf__
 #if defined(__TARGET_ARCH_arm64)
-static __u64 nw_fence_word;
 // Unless the result is used, clang emits an atomic without BPF_FETCH, which orders nothing.
-#define nw_rmb() __asm__ __volatile__("" ::"r"(__sync_fetch_and_add(&nw_fence_word, 0)) : "memory")
+NW_STEP void nw_rmb(void)
+{
+	__u32 word = 0; // on the stack, so that no two CPUs contend for it
+	__asm__ __volatile__("" ::"r"(__sync_fetch_and_add(&word, 0)) : "memory");
+}
 #elif defined(__TARGET_ARCH_x86)
 #define nw_rmb() __asm__ __volatile__("" ::: "memory")
 #else

@@ -24,7 +24,7 @@ bookworm)
 	nw_linux_6_12=linux-image-6.12
 	;;
 noble)
-	nw_llvm=18 nw_clang_tidy=19 nw_formatter=(clang-format-16)
+	nw_clang_tidy=19 nw_formatter=(clang-format-16)
 	nw_rust=(cargo-1.82 rustc-1.82)
 	nw_bpftool=linux-tools-$(uname -r) nw_promtool=prometheus
 	nw_perf=$nw_bpftool

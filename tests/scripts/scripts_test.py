@@ -84,8 +84,8 @@ class InstallDeps(Pretence):
                 self.assertEqual(package in self.asked(), not words or bool(set(words) & set(groups)), (package, words))
 
     def test_each_distribution_gets_its_own_names(self) -> None:
-        for release, compiler in (("bookworm", "clang-16"), ("trixie", "clang-19"), ("noble", "clang-18")):
-            self.assertIn(compiler, self.install("demo", missing=compiler, release=release).stdout)
+        for release, name in (("bookworm", "clang-16"), ("trixie", "clang-19"), ("noble", "libconfig9")):
+            self.assertIn(name, self.install("test", missing=name, release=release).stdout)
         self.assertNotIn("bpftool", self.install("demo", missing="bpftool", release="noble").stdout)
 
     def test_a_required_upgrade_is_named_before_it_happens(self) -> None:

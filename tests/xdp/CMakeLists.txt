@@ -24,11 +24,13 @@ nw_live_doctest(short_path_test SOURCES short_path_test.cpp random_traffic.cpp L
 target_include_directories(short_path_test PRIVATE ${CMAKE_BINARY_DIR}/bpf)
 add_dependencies(short_path_test neuwerk_skeleton)
 
-add_test(NAME xdp_stack
-	COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/stack_test.py ${CMAKE_BINARY_DIR}/bpf/neuwerk.bpf.o xsk_def_prog)
-add_test(NAME generic_stack
-	COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/stack_test.py ${CMAKE_BINARY_DIR}/bpf/generic.bpf.o nw_generic)
-add_test(NAME xdp_capture_stack
-	COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/stack_test.py ${CMAKE_BINARY_DIR}/bpf/xdp_capture.bpf.o xsk_def_prog)
-add_test(NAME tc_capture_stack
-	COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/stack_test.py ${CMAKE_BINARY_DIR}/bpf/tc_capture.bpf.o nw_generic)
+function(nw_stack_test name object program)
+	add_test(NAME ${name}_stack
+		COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/stack_test.py ${CMAKE_BINARY_DIR}/bpf/${object}.bpf.o ${program})
+endfunction()
+nw_stack_test(xdp neuwerk xsk_def_prog)
+nw_stack_test(generic generic nw_generic)
+foreach(variant capture arm64)
+	nw_stack_test(xdp_${variant} xdp_${variant} xsk_def_prog)
+	nw_stack_test(tc_${variant} tc_${variant} nw_generic)
+endforeach()

@@ -10,17 +10,17 @@ from pathlib import Path
 LIMIT_BYTES, FRAME_STEP_BYTES = 512, 32
 FUNCTION = re.compile(r"^\w+ <(?!LBB)(\w+)>:$", re.MULTILINE)
 ON_STACK = re.compile(r"r10 - (\w+)|(r\d) = r10\n.*\2 \+= -(\w+)")
-CALL = re.compile(r"^ *(\d+):\tcall (\S+)\n(?:.*R_BPF_64_32\t(\S+))?", re.MULTILINE)
+CALL = re.compile(r"^ *(\d+):\t85 10 .*\tcall (\S+)\n(?:.*R_BPF_64_32\t(\S+))?", re.MULTILINE)  # 85 00 calls a helper.
 
 
 def main(path: str, program: str) -> int:
-    listing = subprocess.check_output([Path(__file__).parents[2] / "scripts/lib/llvm", "llvm-objdump", "-dr", "--no-show-raw-insn", path], text=True)
+    listing = subprocess.check_output([Path(__file__).parents[2] / "scripts/lib/llvm", "llvm-objdump", "-dr", path], text=True)
     parts = FUNCTION.split(listing)
     bodies = dict(zip(parts[1::2], parts[2::2], strict=True))
     starts = {int(body.partition(":")[0]): name for name, body in bodies.items() if name != program}
 
     def callees(name: str) -> set[str]:
-        """A call is relative to its section, or to itself, or names its function; the rest are helpers."""
+        """A call is relative to its section, or to itself, or names its function."""
         found = set()
         for place, offset, symbol in CALL.findall(bodies[name]):
             if symbol:
