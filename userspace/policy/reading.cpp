@@ -121,7 +121,7 @@ Object::~Object()
 	// A release stores its unused keys as null or as an empty list.
 	const bool is_stored = reading_.writer() == Writer::record;
 	const auto is_unused = [&](std::string_view key) {
-		const Node *value = member(node_, key);
+		const Node *value = policy::member(node_, key);
 		return !value || value->kind() == Node::Kind::null ||
 		       (value->kind() == Node::Kind::array && value->items().empty());
 	};
