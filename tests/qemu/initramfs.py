@@ -62,8 +62,8 @@ def initramfs_for(kernel: Path, with_nat: bool, more_tools: tuple[str, ...] = ()
     for library in set(re.findall(r"(/\S+) \(0x", output_of("ldd", *programs))):
         put(root, library, library)
     shutil.copytree(XDP_OBJECTS, root / XDP_OBJECTS.relative_to("/"))
-    for name in ("neuwerk.bpf.o", "generic.bpf.o", "xdp_capture.bpf.o", "tc_capture.bpf.o"):
-        put(root, BINARIES.parent / "bpf" / name, name)
+    for path in BINARIES.parent.glob("bpf/*.bpf.o"):
+        put(root, path, path.name)
     if "pppd" in more_tools:
         shutil.copytree("/usr/lib/pppd", root / "usr/lib/pppd")
     modules = MODULES + [name for tool in more_tools for name in TOOL_MODULES.get(tool, ())]

@@ -35,7 +35,7 @@ class StockKernel(unittest.TestCase):
         return int(info.split()[1])
 
     def test_the_program_needs_half_of_what_the_verifier_allows_at_most(self) -> None:
-        for name in ("neuwerk", "generic", "xdp_capture", "tc_capture"):
+        for name in ("neuwerk", "generic", "xdp_capture", "tc_capture", "xdp_arm64", "tc_arm64"):
             count = self.verified_instructions(f"/{name}.bpf.o")
             measured(f"Linux {self.guest.run('uname -r').strip()} verified {count} instructions of {name}.bpf.o")
             self.assertLess(count, KERNEL_LIMIT / 2)
