@@ -25,7 +25,7 @@ HEAD = """\
 
 <!-- Generated from the crates by scripts/lib/third_party.py; change `Cargo.lock`. -->
 
-Neuwerk uses libraries from Debian 12, which provides their security updates. Their licences are in
+Neuwerk uses libraries from Debian, which provides their security updates. Their licences are in
 `/usr/share/doc/PACKAGE/copyright`.
 
 The exceptions are the Rust crates raft-rs and foca, and their dependencies. They come unmodified from crates.io.

@@ -4,14 +4,14 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-TABLES = (ROOT / "docs/reference/nat.md").read_text().partition("## RFC requirements")[2]
+TABLES = (ROOT / "docs/internals/nat-rfcs.md").read_text()
 SOURCES = ("tests/e2e/test_*.py", "tests/packets/transcripts/*.txt", "userspace/dataplane/**/*_test.cpp")
 
 
 class Requirements(unittest.TestCase):
     def test_no_numbered_requirement_is_missing(self) -> None:
         for rfc, count in ((4787, 14), (5382, 10), (5508, 11)):
-            table = TABLES.partition(f"### RFC {rfc}")[2].partition("###")[0]
+            table = TABLES.partition(f"## RFC {rfc}")[2].partition("##")[0]
             self.assertEqual(re.findall(r"\| REQ-(\d+):", table), [str(each + 1) for each in range(count)])
 
     def test_each_row_names_an_existing_test_or_a_deviation(self) -> None:

@@ -13,7 +13,8 @@ ELSEWHERE = {"docs/tutorial/first-policy.md", "docs/how-to/backup.md", "docs/how
              "docs/how-to/packages.md", "docs/how-to/image.md", "docs/how-to/troubleshooting.md",
              "docs/how-to/hostnames.md", "docs/how-to/policy-examples.md", "docs/how-to/monitoring.md",
              "docs/how-to/terraform.md", "docs/how-to/leaderless.md", "docs/how-to/gateway-failover.md",
-             "docs/how-to/tls-interception.md", "docs/how-to/regions.md", "docs/how-to/squid.md"}
+             "docs/how-to/tls-interception.md", "docs/how-to/regions.md", "docs/how-to/squid.md",
+             "docs/how-to/archive.md", "docs/how-to/container.md"}
 
 
 class Alone(unittest.TestCase):

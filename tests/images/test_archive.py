@@ -8,6 +8,7 @@ from hostname_rule import POLICY, check_hostname_rule, check_http_rule, with_htt
 from lab.appliance import eventually, main
 from lab.hosts import FAR, Host
 from lab.neighbourhood import Neighbourhood
+from lab.reader import Reader
 
 
 class Archive(unittest.TestCase):
@@ -34,6 +35,10 @@ class Archive(unittest.TestCase):
 
     def children(self):
         return {name: self.machine.type(f"pidof {name}").text.strip() for name in ("neuwerk-dataplane", "neuwerk-proxy")}
+
+    def test_the_guide(self):
+        Reader("docs/how-to/archive.md", {"": self.machine}, elsewhere={"./scripts/package archive --release bookworm": "it has run"}).follow()
+        self.assertFalse(self.machine.path("/opt/neuwerk").exists())
 
     def test_install_upgrade_and_remove(self):
         self.start("--prefix '/srv/my programs/neuwerk'")
