@@ -5,14 +5,20 @@
 #include "base/error_codes.h"
 #include "base/text.h"
 
-#include <boost/url/encode.hpp>
-#include <boost/url/rfc/unreserved_chars.hpp>
+#include <curl/curl.h>
+
+#include <memory>
 
 namespace neuwerk::cli {
 
 std::string escaped(std::string_view words)
 {
-	return boost::urls::encode(words, boost::urls::unreserved_chars);
+	const std::unique_ptr<char, decltype(&curl_free)> encoded(
+		curl_easy_escape(nullptr, std::string(words).c_str(), static_cast<int>(words.size())),
+		curl_free);
+	if (!encoded)
+		throw std::bad_alloc();
+	return encoded.get();
 }
 
 Query &Query::add(std::string_view key, std::string_view value)
