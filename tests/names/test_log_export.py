@@ -81,8 +81,11 @@ class LogExport(unittest.TestCase):
         call(admin, "service-accounts", {"name": "x", "role": "hunter2"})
         for token in (reader, "hunter2"):
             call("", "auth/token-login", {"token": token})
+        for options in (["--first-login"], []):  # The first is the banner's request.
+            self.appliance.ctl_run("console", *options)
         os.kill(self.appliance.daemon.pid, signal.SIGHUP)
         self.logged(kind="reloaded")
+        self.assertEqual([each["result"] for each in self.logged(path="/api/v1/local/login-links")], ["success"])
         self.logged(kind="admin_request", actor="local:root", method="PUT", path="/api/v1/policy", result="success")
         self.logged(kind="policy_activated", revision=self.appliance.ctl("policy", "status")["revision"])
         self.logged(actor="local:root", object_sub="ada")
