@@ -19,13 +19,15 @@ if(DPDK_VERSION VERSION_GREATER_EQUAL 23.11)
 endif()
 list(TRANSFORM dpdk_parts PREPEND -l:librte_)
 list(TRANSFORM dpdk_parts APPEND .a)
+list(JOIN dpdk_parts , dpdk_parts) # CMake may reorder or drop separate flags.
 add_library(nw_dpdk INTERFACE)
 target_link_libraries(nw_dpdk INTERFACE
-	-Wl,--whole-archive ${dpdk_parts} -Wl,--no-whole-archive
+	-Wl,--whole-archive,${dpdk_parts},--no-whole-archive
 	PkgConfig::LIBXDP -lbpf bsd numa dl m)
 target_link_libraries(nw_poller PUBLIC nw_dpdk)
 # libpsx makes a change of capabilities reach the threads that DPDK started.
-target_link_libraries(nw_poller PUBLIC ${PSX_LDFLAGS})
+list(JOIN PSX_LDFLAGS " " psx_flags)
+target_link_libraries(nw_poller PUBLIC "${psx_flags}")
 
 add_executable(neuwerk-dataplane poller_main.cpp)
 target_link_libraries(neuwerk-dataplane PRIVATE nw_poller)
