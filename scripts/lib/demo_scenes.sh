@@ -182,19 +182,25 @@ demo_look_inside() {
 		test "$(bpftool -j map dump pinned "$pins/policy_active" | jq '.[0].formatted.value.generation')" = 1
 }
 
+# iperf3 3.18 does not report a reset, so the client's kernel is asked.
+client_resets() { client nstat --ignore --noupdate --zeros --json TcpEstabResets | jq .kernel.TcpEstabResets; }
+
 demo_live_change() {
 	say "8. A live policy change: while data flows, rule speed-test becomes a deny. The connection is reset."
-	local transfer
+	local transfer resets
 	client timeout 5 iperf3 --client $nw_far_address --port 5202 --bitrate 50M --time 10 --interval 0.5 --forceflush \
 		--format m >"$demo_directory/transfer" 2>&1 &
 	transfer=$!
 	sleep 1.7
+	resets=$(client_resets)
 	demo_policy deny >"$demo_directory/stricter.yaml"
 	show neuwerkctl policy apply "$demo_directory/stricter.yaml"
-	wait $transfer || true # After the timeout, iperf3 would report an interrupt instead of an error.
+	sleep 1
+	resets=$(($(client_resets) - resets))
+	wait $transfer || true
 	grep 'sec \|error' "$demo_directory/transfer" | sed 's/^/      /' || true
 	expect "data was flowing" test "$(grep -c ' [1-9][0-9.]* Mbits/sec' "$demo_directory/transfer")" -ge 2
-	expect "it was reset" grep -q 'iperf3: error' "$demo_directory/transfer"
+	expect "it was reset" test "$resets" -ge 1
 	show neuwerkctl policy apply "$demo_directory/policy.yaml"
 	expect "with the old policy back, data flows again" \
 		client timeout 5 iperf3 --client $nw_far_address --bytes 1M --logfile /dev/null
