@@ -1,5 +1,5 @@
 # The packet pipeline: one BPF object for each mode, and the same headers for the host.
-find_program(CLANG_BPF NAMES clang-${nw_llvm} REQUIRED)
+find_program(CLANG_BPF NAMES ${nw_bpf_clang} REQUIRED)
 
 # nw_bpf_object(NAME SOURCE [FLAG…]): NAME.bpf.o, from C23 with warnings as errors, BTF included.
 function(nw_bpf_object name source)

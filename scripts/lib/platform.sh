@@ -6,6 +6,7 @@ read -r nw_release nw_distribution < <(. "${DPKG_ROOT:-}/etc/os-release" &&
 
 # Debian 13. A distribution that is not listed below gets these names too.
 nw_llvm=19 nw_clang_tidy=22
+nw_bpf_clang=clang-17 # The code of clang 19 doubles the verifier's work, almost to the limit of Linux 6.1.
 nw_boost=(libboost-dev libboost-json-dev)
 nw_rust=(cargo rustc) nw_rust_library=libstd-rust-dev
 nw_bpftool=bpftool nw_perf=linux-perf nw_promtool=promtool
@@ -16,7 +17,7 @@ nw_formatter=() # Other versions than 16 format differently.
 
 case $nw_release in
 bookworm)
-	nw_llvm=16 nw_formatter=(clang-format-16)
+	nw_llvm=16 nw_bpf_clang=clang-16 nw_formatter=(clang-format-16)
 	nw_boost=(libboost1.81-dev libboost-json1.81-dev)
 	nw_rust=(cargo-web rustc-web) nw_rust_library=libstd-rust-web-dev
 	nw_promtool=prometheus

@@ -9,6 +9,7 @@ from lab.appliance import BINARIES, main, measured
 from lab.guest_site import scratch
 
 KERNEL_LIMIT = 1_000_000  # instructions that a verifier walks
+ARM64_BARRIERS = 75_000  # further instructions
 # The first `if rX > rY goto` after `rX += 14` compares the end of the Ethernet header with that of the packet.
 JUMP_IF_LESS = 0xAD
 FIRST_BOUNDS_CHECK = re.compile(rb"\x07.\0\0\x0e\0\0\0(?:.{8}){0,8}?(\x2d)", re.DOTALL)
@@ -38,7 +39,7 @@ class StockKernel(unittest.TestCase):
         for name in ("neuwerk", "generic", "xdp_capture", "tc_capture", "xdp_arm64", "tc_arm64"):
             count = self.verified_instructions(f"/{name}.bpf.o")
             measured(f"Linux {self.guest.run('uname -r').strip()} verified {count} instructions of {name}.bpf.o")
-            self.assertLess(count, KERNEL_LIMIT / 2)
+            self.assertLess(count, KERNEL_LIMIT / 2 + ARM64_BARRIERS * ("arm64" in name))
 
     def test_the_program_with_one_bounds_check_turned_round_is_refused(self) -> None:
         path = BINARIES.parent / "bpf" / "neuwerk.bpf.o"

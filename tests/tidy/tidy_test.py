@@ -121,6 +121,7 @@ class Tidy(unittest.TestCase):
         self.write("userspace/base/base.cpp", "// Something.\nvoid f()\n{\n" + "\tf();\n" * 70 + "}\n")
         self.expect("userspace/base/base.cpp:2: a function of 70 lines")
 
+    @unittest.skipUnless(shutil.which("clang-format-16"), "Debian 13 has no clang-format-16")
     def test_the_format_is_the_house_format(self):
         self.write("userspace/base/base.cpp", "// Something.\nint  x;\n")
         self.expect("userspace/base/base.cpp:2: not in the house format")

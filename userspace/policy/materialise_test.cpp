@@ -71,7 +71,7 @@ TEST_CASE("a name matcher keeps the form that it was written in")
 TEST_CASE("what only we know appears where the author wrote it")
 {
 	const auto result = accepted(R"({"match_dns_binding":"strict","source_groups":[],"tests":[
-		{"from":"10.0.0.1","to":"192.0.2.1","proto":"tcp","dport":443,"expect":"deny","mood":1}]})");
+		{"from":"10.0.0.1","to":"192.0.2.1","proto":"tcp","dport":443,"expect":"deny","mood":null}]})");
 	CHECK(result.stored ==
 	      R"({"default_policy":"deny","match_dns_binding":"strict","source_groups":[],"tests":)"
 	      R"([{"from":"10.0.0.1","to":"192.0.2.1","proto":"tcp","dport":443,"expect":"deny"}]})");

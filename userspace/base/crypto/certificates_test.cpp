@@ -171,9 +171,9 @@ TEST_CASE("the leaf says what it is for, and its name is not its issuer's")
 	const Directory directory;
 	const auto ca = create_ca("Neuwerk API CA", decade);
 	const auto leaf = issue_server_certificate(*ca, "neuwerk", names, decade);
-	const auto shown =
-		run("openssl x509 -noout -text -in " + directory.write("node.crt", leaf->certificate_pem))
-			.output;
+	const auto shown = run("openssl x509 -noout -text -nameopt oneline -in " +
+			       directory.write("node.crt", leaf->certificate_pem))
+				   .output;
 	for (const char *part :
 	     {"Version: 3", "Issuer: CN = Neuwerk API CA", "Subject: CN = neuwerk", "CA:FALSE",
 	      "Digital Signature", "TLS Web Server Authentication", "X509v3 Authority Key Identifier",
