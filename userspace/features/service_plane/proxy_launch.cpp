@@ -24,7 +24,7 @@ std::uint32_t thread_count_of(const ProxyConfig &proxy)
 
 } // namespace
 
-ProxyLaunch proxy_launch_of(const Config &config, const Facts &facts)
+ProxyLaunch proxy_launch_of(const Config &config, const Facts &facts, const ProxyLaunch *previous)
 {
 	const auto &proxy = config.of<ProxyConfig>();
 	const PathsConfig &paths = config.paths;
@@ -37,8 +37,9 @@ ProxyLaunch proxy_launch_of(const Config &config, const Facts &facts)
 					 text(thread_count_of(proxy)),
 					 "--hold-syns"};
 	const std::string binary_version = file_identity(command.front());
-	// A new proxy ends the proxied connections, so an updated library waits for a restart of neuwerkd.
-	static const std::string libraries = libraries_identity(command.front());
+	const std::string libraries = previous && previous->binary == binary_version
+					      ? previous->libraries
+					      : libraries_identity(command.front());
 	std::string tag =
 		text(binary_version, ',', libraries, ',', file_identity(paths.bpffs + "/proxy_listeners"),
 		     ',', proxy.threads, ',', proxy.port, ',', file_identity(paths.bpffs + "/config"));
@@ -59,7 +60,7 @@ ProxyLaunch proxy_launch_of(const Config &config, const Facts &facts)
 	command.insert(command.end(),
 		       {"--log-level", std::string(log::name(config.log_level)), "--tag", tag});
 	return {PollerProcess(std::move(command), paths.run + "/proxy.lock", proxy_socket_of(config)),
-		binary_version.empty() ? "" : tag};
+		binary_version.empty() ? "" : tag, binary_version, libraries};
 }
 
 v1::ProxySettings proxy_settings_of(const Config &config, const Facts &facts)

@@ -12,9 +12,13 @@ struct ProxyLaunch {
 	// A running proxy with another tag has another binary, other arguments or other maps. Empty: the
 	// binary is missing.
 	std::string tag;
+	std::string binary, libraries; // their identities, which are part of the tag
 };
 
-[[nodiscard]] ProxyLaunch proxy_launch_of(const Config &config, const Facts &facts);
+// A new proxy ends the proxied connections, so an updated library waits for a restart of neuwerkd: the
+// libraries of `previous` count while the binary is the same.
+[[nodiscard]] ProxyLaunch proxy_launch_of(const Config &config, const Facts &facts,
+					  const ProxyLaunch *previous = nullptr);
 // The result has no signer.
 [[nodiscard]] v1::ProxySettings proxy_settings_of(const Config &config, const Facts &facts);
 [[nodiscard]] std::vector<std::string> inside_ports_of(const Config &config);

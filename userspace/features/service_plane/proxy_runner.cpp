@@ -179,7 +179,7 @@ Result<> ProxyRunner::supervise(State &state, const v1::ProxySettings &given)
 	const auto facts = facts_of(deps_.config.dataplane);
 	if (!facts || !supervisor_)
 		return fail(ErrorKind::unavailable, "the data ports cannot be read");
-	launch_ = proxy_launch_of(deps_.config, *facts);
+	launch_ = proxy_launch_of(deps_.config, *facts, &launch_);
 	const std::uint64_t earlier_restarts = supervisor_->restart_count();
 	supervisor_->tick();
 	if (!client_)
