@@ -11,6 +11,7 @@ class Trust(FleetTest):
     def handshake(self, control: Machine, version: ssl.TLSVersion, is_certified: bool = True) -> str:
         """Returns the serial number of the control plane's certificate if it accepts the client."""
         context = ssl.create_default_context(cafile=self.fleet.ca)
+        context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # The CA is a plain `openssl req -x509`, without a key usage.
         context.maximum_version = version
         context.set_alpn_protocols(["h2"])
         if is_certified:
@@ -96,7 +97,7 @@ class Trust(FleetTest):
     def test_another_minor_release_is_refused_and_another_patch_served(self) -> None:
         control = self.fleet.control_plane().up()
         ours = control.ctl("status")["version"]
-        major, minor, _ = map(int, ours.split("."))
+        major, minor = map(int, ours.split(".")[:2])
         newer, patched = f"{major}.{minor + 1}.0", f"{major}.{minor}.99"
         log = self.fleet.swarm(1, control, version=newer)
         self.fleet.swarm(1, control, version=patched)

@@ -79,7 +79,7 @@ class Restrictions(LanTest):
         await_whole([node, peer])
         eventually(lambda: len(view_of(node)["members"][1]["listeners"]) == 2 and node.gate.run(*node.ctl_words("cluster", "preflight")).returncode == 0,
                    "all listeners are reachable", 60)
-        self.assertRegex(node.ctl_run("cluster", "info").stdout, r"n1 .* \d+\.\d+\.\d+ .* udp, ?tcp")
+        self.assertRegex(node.ctl_run("cluster", "info").stdout, r"n1 .* \d+\.\d+\.\d+(\+\S+)? .* udp, ?tcp")
         self.lan.drop(1, "meta l4proto udp")
         eventually(lambda: view_of(node)["members"][1]["answers_udp"] is False, "UDP fails", 60)
         self.assertRegex(node.gate.run(*node.ctl_words("cluster", "preflight")).stdout, "fabric f udp +n1 +FAILS")

@@ -4,6 +4,7 @@ import itertools
 import ssl
 import subprocess
 import tempfile
+import time
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -35,6 +36,13 @@ def alternative_names(names: Sequence[str]) -> str:
     return "subjectAltName=" + ",".join(map(typed, names))
 
 
+def validity(days: int) -> list[object]:
+    """OpenSSL 3.4 takes dates instead of a negative number of days."""
+    if days >= 0 or ssl.OPENSSL_VERSION_INFO < (3, 4):
+        return ["-days", days]
+    return ["-not_before", "20200101000000Z", "-not_after", time.strftime("%Y%m%d%H%M%SZ", time.gmtime(time.time() + days * 86400))]
+
+
 def certify(folder: Path, name: str, issuer: Certificate | None = None, names: Sequence[str] = (), days: int = 30, *,
             subject: str = "", extensions: str = "", key: Path | str = P256) -> Certificate:
     """Writes NAME.crt. Without `names` and `extensions` it is a CA, and without `issuer` it is self-signed.
@@ -51,7 +59,7 @@ def certify(folder: Path, name: str, issuer: Certificate | None = None, names: S
     signer = ["-CA", issuer.path, "-CAkey", issuer.key] if issuer else ["-key", made.key]
     with tempfile.NamedTemporaryFile("w") as extension_file:
         print(lines, file=extension_file, flush=True)
-        openssl("x509", "-req", *signer, "-days", days, "-extfile", extension_file.name, "-out", made.path, input=request)
+        openssl("x509", "-req", *signer, *validity(days), "-extfile", extension_file.name, "-out", made.path, input=request)
     return made
 
 

@@ -81,7 +81,9 @@ class Collectors:
         return self._start("nfcapd", "-w", self.directory / "nf", "-b", "127.0.0.1", "-p", IPFIX_PORT, ports=(IPFIX_PORT,))
 
     def nfdump(self) -> list[Json]:
-        return json.loads(output_of("nfdump", "-R", self.directory / "nf", "-o", "json"))
+        """Its versions print a translated port as a string or as a number."""
+        flows = json.loads(output_of("nfdump", "-R", self.directory / "nf", "-o", "json"))
+        return [{key: str(value) if key.endswith("xlt_port") else value for key, value in flow.items()} for flow in flows]
 
     def tshark(self, *fields: str) -> dict[str, list[str]]:
         """All values of each field."""

@@ -12,7 +12,7 @@ from publisher import Publisher, SetsTest, check_of, following
 GOOD = "".join(f"192.0.2.{last}\n" for last in range(1, 21))
 BAD_REPLIES = [("", "", "empty"), ("# nothing today\n", "", "no entries"), ("<html>\n192.0.2.200\n</html>\n", "", "HTML"),
                ('{"error": "quota"}', "", "refused"), ("0.0.0.0/0\n", "", "refused"), (GOOD, "401", "status 401"),
-               (GOOD, "410", "status 410"), (GOOD, "cut", "remaining"), (GOOD * 500, "endless", "imed out"), (GOOD, "429", "status 429")]
+               (GOOD, "410", "status 410"), (GOOD, "cut", "with 978 bytes"), (GOOD * 500, "endless", "imed out"), (GOOD, "429", "status 429")]
 
 
 class Feeds(SetsTest):

@@ -48,7 +48,7 @@ class Steering:
         for network, length, client in (("10.0.5.", 24, CLIENT), ("2001:db8:1:5::", 64, "2001:db8:1::2")):
             shell(f"""ip -n {router} address add {network}1/{length} dev lan nodad
                       ip -n {behind.namespace} address add {network}2/{length} dev eth0 nodad
-                      ip -n {behind.namespace} route add default via {network}1""")
+                      ip -n {behind.namespace} route add default via {network}1 mtu 1300 advmss 1440""")
             self.appliance.gate.run("ip", "route", "add", f"{network}0/{length}", "via", client, check=True)
         for address, host in ((FAR, "10.0.5.2"), (f"[{FAR6}]", "2001:db8:1:5::2")):
             done = subprocess.run(behind.command("env", "-i", "curl", "-sS", "-m", 30, "--cacert", self.ca.path, "--connect-to",

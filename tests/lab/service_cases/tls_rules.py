@@ -224,7 +224,10 @@ class EveryForm:
         def in_syn(address, hello):
             connection = self.enterContext(self.client.socket(socket.SOCK_STREAM, family=family_of(address)))
             connection.setsockopt(socket.IPPROTO_TCP, TCP_FASTOPEN_NO_COOKIE, 1)
-            self.assertEqual(connection.sendto(hello, socket.MSG_FASTOPEN, (address, HTTPS)), len(hello))
+            sent = connection.sendto(hello, socket.MSG_FASTOPEN, (address, HTTPS))
+            self.assertGreaterEqual(sent, min(len(hello), 1400))
+            if hello[sent:]:  # A post-quantum hello does not fit into the SYN.
+                connection.sendall(hello[sent:])
             return connection
 
         for send in (in_segments, in_small_writes, reordered, in_fragments, merged, in_syn):
