@@ -15,7 +15,6 @@ from lab.qemu import ARM64, Qemu
 TIMEOUT_S = 300
 INIT = f"""#!/usr/bin/busybox sh
 export PATH=/usr/sbin:/usr/bin
-busybox --install -s /usr/bin
 mount -t proc proc /proc; mount -t sysfs sysfs /sys; mount -t devtmpfs dev /dev; mount -t bpf bpf /sys/fs/bpf
 mount -t tmpfs run /run; mount -t tmpfs state /var/lib
 /usr/sbin/modprobe -a virtio_pci virtio_net virtio-rng sch_ingress cls_bpf
