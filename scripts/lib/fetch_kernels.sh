@@ -5,6 +5,7 @@
 # `image`, it also fetches the kernel of the VM image, which has the drivers of more cards. With `full`, it fetches
 # Debian's ordinary kernel, which has PPP. Remove a folder for a fresh one.
 set -euo pipefail
+# shellcheck source=scripts/lib/platform.sh
 . "$(dirname "$(realpath "$0")")/platform.sh"
 kernels=${XDG_CACHE_HOME:-$HOME/.cache}/neuwerk/kernels
 mkdir -p "$kernels"

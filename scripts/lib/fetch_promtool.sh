@@ -3,6 +3,7 @@
 #
 # Installing the package can start a Prometheus server. Unpacking runs none of its scripts and needs no root.
 set -euo pipefail
+# shellcheck source=scripts/lib/platform.sh
 . "$(dirname "$(realpath "$0")")/platform.sh"
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/neuwerk
 [ ! -x "$cache/promtool" ] || exit 0

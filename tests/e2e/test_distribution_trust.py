@@ -11,7 +11,7 @@ class Trust(FleetTest):
     def handshake(self, control: Machine, version: ssl.TLSVersion, is_certified: bool = True) -> str:
         """Returns the serial number of the control plane's certificate if it accepts the client."""
         context = ssl.create_default_context(cafile=self.fleet.ca)
-        context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # The CA is a plain `openssl req -x509`, without a key usage.
+        context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # The CA of the fleet has no key usage.
         context.maximum_version = version
         context.set_alpn_protocols(["h2"])
         if is_certified:
