@@ -10,8 +10,8 @@ namespace neuwerk {
 namespace {
 
 constexpr int large_text_bytes = 1 << 20;
-constexpr int small_write_bytes = 32 << 20; // more than a small policy write needs
-constexpr int calls_until_freed = 5;        // leaves time to send the response too
+constexpr int small_write_bytes = 4 << 20; // more than a small policy write needs
+constexpr int calls_until_freed = 5;       // leaves time to send the response too
 
 // Above the size of an ordinary body, so that a client without a token cannot make the daemon trim.
 constexpr std::size_t large_refusal_bytes = 4 << 20;
