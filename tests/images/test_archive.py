@@ -55,7 +55,7 @@ class Archive(unittest.TestCase):
         self.start()
         self.apply(with_http_rule(POLICY))
         check_http_rule(self.client)
-        for library, expected in (("libarchive", []), ("libnghttp2", ["neuwerk-proxy"]), ("libnuma", ["neuwerk-dataplane"])):
+        for library, expected in (("libarchive", []), ("libyaml-0", ["neuwerk-proxy"]), ("libnuma", ["neuwerk-dataplane"])):
             before = self.children()
             self.shell(f"for file in /opt/neuwerk/lib/{library}.so.*; do cp $file new && mv new $file; done && systemctl restart neuwerkd")
             eventually(lambda: self.machine.type("neuwerkctl ready").code == 0, "ready")
