@@ -1,5 +1,5 @@
 // Asks the dynamic loader for a program's libraries. The unit's sandbox hides the maps of other processes.
-#include "userspace/controller/supervision/program_files.h"
+#include "controller/supervision/program_files.h"
 
 #include "base/text.h"
 #include "controller/supervision/run_command.h"
