@@ -45,9 +45,9 @@ NW_STEP __be16 nw_udp_checksum_after(__be16 checksum_be, __u32 change)
 NW_STEP __be16 nw_checksum_of(const __u8 *at, __u32 bytes)
 {
 	__u64 sum = 0;
+	for (; bytes >= sizeof(__be32); bytes -= sizeof(__be32), at += sizeof(__be32))
+		sum += ((const struct nw_wire_word *)at)->be;
 	for (__u32 i = 0; i < bytes; i++)
-		sum += i & 1 ? at[i] : (__u32)at[i] << 8;
-	while (sum >> 16)
-		sum = (sum & 0xffff) + (sum >> 16);
-	return NW_BE16((__u16)~sum);
+		sum += NW_BE16(i & 1 ? at[i] : at[i] << 8);
+	return (__be16)~nw_fold((sum & 0xffffffff) + (sum >> 32));
 }

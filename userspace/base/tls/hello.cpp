@@ -137,10 +137,14 @@ void Hello::add(std::uint64_t offset, std::string_view bytes)
 	if (offset >= limit_bytes)
 		return;
 	bytes = bytes.substr(0, limit_bytes - offset);
+	if (offset == whole_bytes_ && offset == bytes_.size()) {
+		whole_bytes_ = bytes_.append(bytes).size();
+		return;
+	}
 	bytes_.resize(std::max(bytes_.size(), offset + bytes.size()));
 	has_.resize(bytes_.size());
 	for (std::size_t at = offset; const char byte : bytes) {
-		is_contradicted_ |= has_[at] && bytes_[at] != byte;
+		is_contradicted_ |= (at < whole_bytes_ || has_[at]) && bytes_[at] != byte;
 		has_[at] = true;
 		bytes_[at++] = byte;
 	}

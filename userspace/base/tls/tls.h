@@ -35,7 +35,7 @@ private:
 	[[nodiscard]] ParsedHello concluded(ParsedHello read) const;
 
 	std::string bytes_;
-	std::vector<bool> has_;
+	std::vector<bool> has_;       // valid from whole_bytes_ on
 	std::size_t whole_bytes_ = 0; // up to the first gap
 	bool is_contradicted_ = false;
 };
