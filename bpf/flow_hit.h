@@ -5,6 +5,7 @@
 #include "abi/inspected.h"
 #include "admission.h"
 #include "path/flow.h"
+#include "path/partial.h"
 #include "path/quote.h"
 #include "path/rewrite.h"
 #include "path/segment.h"
@@ -145,6 +146,13 @@ NW_STEP bool nw_side_fits(const struct nw_port *port, const struct nw_flow_line 
 	return port->side & NW_SIDE_INSIDE << is_from_outside;
 }
 static_assert((NW_SIDE_INSIDE | NW_SIDE_OUTSIDE) == NW_SIDE_BOTH, "the sides are bits");
+
+// Returns whether the poller may have to complete the checksum. XDP cannot tell a partial checksum from the
+// one in 65,536 that looks like it.
+NW_STEP bool nw_may_need_checksum(const struct nw_port *port, const struct nw_packet *packet)
+{
+	return !NW_IS_TC && port->meets_partial && nw_may_be_partial(packet);
+}
 
 // Updates the fields of the entry that XDP owns.
 NW_STEP void nw_stamp(const struct nw_packet *packet, struct nw_flow_line *shared)

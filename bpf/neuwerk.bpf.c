@@ -16,8 +16,7 @@ const volatile __u32 nw_port_index; // which nw_config.port this instance serves
 const volatile bool nw_is_dry_run;  // explain and tests: no flow, no counter, no event, but a report
 // Some kernels refuse bpf_xdp_adjust_meta. If this is false, the verifier never reaches that call.
 const volatile bool nw_has_metadata;
-const volatile bool nw_is_multi_buffer;       // the port has a jumbo MTU, so a frame may have several buffers
-const volatile bool nw_has_short_path = true; // false only in the test that compares both paths
+const volatile bool nw_is_multi_buffer; // the port has a jumbo MTU, so a frame may have several buffers
 
 // NOLINTBEGIN(performance-no-int-to-ptr): the verifier turns the fields of xdp_md into pointers.
 

@@ -47,13 +47,12 @@ NW_STEP bool nw_check_blocks(const struct nw_passage *passage)
 	return true;
 }
 
-// Returns whether the poller should forward a packet of a flow. XDP forwards it if the poller is busy. XDP
-// cannot tell a partial checksum from the one in 65,536 that looks like it.
+// Returns whether the poller should forward a packet of a flow. XDP forwards it if the poller is busy.
 NW_STEP bool nw_prefers_poller(const struct nw_passage *passage, const struct nw_flow_line *line, __u32 index)
 {
 	if (line->seen & NW_SEEN_QUEUED && nw_may_overtake(index))
 		return true;
-	return !NW_IS_TC && passage->port->meets_partial && nw_may_be_partial(&passage->packet);
+	return nw_may_need_checksum(passage->port, &passage->packet);
 }
 
 // Handles one frame from the port `ingress`. `passage` returns the egress port and the decision.

@@ -17,6 +17,7 @@ struct nw_plain {
 	bool is_ipv6; // a constant
 	const struct nw_config *config;
 	const struct nw_port *port; // where the frame has arrived
+	__u32 segment_bytes;        // as in nw_frame_record
 };
 
 NW_STEP __u32 nw_plain_ip_bytes(bool is_ipv6)

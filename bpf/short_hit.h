@@ -5,8 +5,9 @@
 // leaves it, so the compiler keeps the packet in registers and loads only the needed parts of the entry.
 #pragma once
 
-#include "path/partial.h"
 #include "short_lookup.h"
+
+const volatile bool nw_has_short_path = true; // false only in the test that compares both paths
 
 enum { NW_SHORT_DECLINED = -1 }; // The general pipeline must handle the packet.
 
@@ -61,12 +62,14 @@ NW_STEP int nw_forward_in_place(const struct nw_plain *plain, struct nw_packet *
 	const struct nw_flow_line *line = entry.line;
 	if (nw_rarely(!nw_validate_plain(plain, packet) ||
 		      packet->tcp_flags & (NW_SEEN_SYN | NW_SEEN_FIN | NW_SEEN_RST)) ||
-	    (plain->port->meets_partial && nw_rarely(nw_may_be_partial(packet))) ||
-	    (nw_rarely(line->kind & NW_LINE_BY_NAME) && nw_may_carry_hello(packet, line)))
+	    nw_rarely(nw_may_need_checksum(plain->port, packet)) ||
+	    (nw_rarely(line->kind & NW_LINE_BY_NAME) &&
+	     (nw_may_carry_hello(packet, line) || (plain->segment_bytes && packet->udp))))
 		return NW_SHORT_DECLINED;
 	const struct nw_next_hop *hop = nw_env_next_hop(line->next_hop);
 	if (nw_rarely(!hop))
 		return NW_SHORT_DECLINED;
+	packet->ip_bytes = nw_wire_bytes(packet, plain->segment_bytes); // Only the MTU check remains.
 	const __u64 external = line->external;
 	if (plain->is_ipv6 || external == NW_NOT_TRANSLATED)
 		return nw_rewrite_in_place(packet, entry, hop, (struct nw_translation){});

@@ -13,7 +13,7 @@ struct nw_entry_view {
 };
 
 // The tags speed up a miss and slow down a hit. A receive queue therefore reads them only after a miss, until
-// it has had this many hits in a row.
+// it has had this many hits in a row. Generic mode leaves each miss to the general pipeline.
 enum { NW_TAGGED_HITS = 4 };
 static struct {
 	__u32 hits_left;
@@ -74,7 +74,7 @@ NW_STEP enum nw_read nw_find_in_place(const struct nw_plain *plain, __u32 hash, 
 				      struct nw_entry_view *entry)
 {
 	__u32 *hits_left = &nw_tag_use[queue % NW_QUEUE_LIMIT].hits_left;
-	if (*hits_left) {
+	if (!NW_IS_TC && *hits_left) {
 		const bool is_miss = nw_is_ruled_out(hash, plain->config);
 		*hits_left = is_miss ? NW_TAGGED_HITS : *hits_left - 1;
 		if (is_miss)
@@ -83,7 +83,7 @@ NW_STEP enum nw_read nw_find_in_place(const struct nw_plain *plain, __u32 hash, 
 #pragma nounroll
 	for (__u32 i = 0; i < NW_NEAR_ENTRIES; i++) {
 		const enum nw_read read = nw_view_entry(plain, hash + i, entry);
-		if (read == NW_READ_unused)
+		if (!NW_IS_TC && read == NW_READ_unused)
 			*hits_left = NW_TAGGED_HITS;
 		if (read != NW_READ_other)
 			return read;

@@ -47,6 +47,7 @@ RandomTraffic::RandomTraffic(std::uint64_t seed) : random_(seed)
 		.zone = random_.pick<__u16>({0, 7}),
 		.side = random_.pick<__u8>({NW_SIDE_INSIDE, NW_SIDE_OUTSIDE, NW_SIDE_BOTH, NW_SIDE_BOTH}),
 		.meets_partial = random_.chance(50)};
+	config.port[0].ifindex = 1; // The test run of a tc program uses the loopback interface.
 	std::ranges::copy(port_mac, config.port[0].mac);
 	config.own_address_count = random_.chance(30);
 	config.own_address_be[0] = any_address(false).word_be[3];

@@ -1,7 +1,7 @@
-// Runs the same random frames through the XDP program with and without its short path, and compares the
-// results.
+// Runs the same random frames through the XDP and tc programs with and without the short path, and compares
+// the results.
 //
-// NW_SOAK sends ten million frames. A failure prints the seed of its round, and NW_SEED starts with that
+// NW_SOAK sends fifteen million frames. A failure prints the seed of its round, and NW_SEED starts with that
 // round.
 #include "base/fd.h"
 #include "properties/generate.h"
@@ -11,11 +11,13 @@
 #include "abi/event.h"
 #include "abi/gateway.h"
 #include "abi/verdict.h"
+#include "generic.skel.h"
 #include "neuwerk.skel.h"
 #include "path/limit.h"
 
 #include <bpf/bpf.h>
 #include <doctest/doctest.h>
+#include <linux/pkt_cls.h>
 #include <unistd.h>
 
 #include <bit>
@@ -29,18 +31,22 @@ using xdp_test::Frame, xdp_test::RandomTraffic;
 
 constexpr std::size_t frames_per_round = 1000, segment_entries = RandomTraffic::entry_count / 2;
 constexpr __u32 reject_node = 1;
+constexpr __u32 checks_card_sum = 1 << 2; // BPF_F_TEST_SKB_CHECKSUM_COMPLETE of Linux 6.12
 
 // One loaded program with maps of its own.
+template <typename Skeleton>
 class Program {
 public:
-	Program(bool has_short_path, bool is_multi_buffer)
+	static constexpr bool is_tc = std::is_same_v<Skeleton, generic_bpf>;
+
+	explicit Program(bool has_short_path, bool is_multi_buffer = false)
 	{
 		REQUIRE(object_);
 		object_->rodata->nw_has_short_path = has_short_path;
-		object_->rodata->nw_is_multi_buffer = is_multi_buffer;
+		if constexpr (!is_tc)
+			object_->rodata->nw_is_multi_buffer = is_multi_buffer;
 		object_->rodata->nw_segment_bits = std::countr_zero(segment_entries);
-		bpf_program__set_flags(object_->progs.xsk_def_prog,
-				       is_multi_buffer ? BPF_F_XDP_HAS_FRAGS : 0);
+		bpf_program__set_flags(program(), is_multi_buffer ? BPF_F_XDP_HAS_FRAGS : 0);
 		bpf_map__set_max_entries(object_->maps.flow_table, segment_entries);
 		bpf_map__set_max_entries(object_->maps.policy_nodes, 2);
 		LIBBPF_OPTS(bpf_map_create_opts, options, .map_flags = BPF_F_MMAPABLE);
@@ -88,15 +94,21 @@ public:
 		}
 	}
 
-	// Returns the XDP action, and the frame as the program has left it.
-	[[nodiscard]] std::pair<__u32, Frame> run(const Frame &frame) const
+	// Returns the action or a negative errno, and the frame as the program has left it.
+	[[nodiscard]] std::pair<int, Frame> run(const Frame &frame, __u32 segment_bytes = 0,
+						__u32 flags = 0) const
 	{
 		Frame after(frame.size());
+		__sk_buff context{};
+		context.gso_size = segment_bytes;
 		LIBBPF_OPTS(bpf_test_run_opts, options, .data_in = frame.data(), .data_out = after.data(),
 			    .data_size_in = static_cast<__u32>(frame.size()),
-			    .data_size_out = static_cast<__u32>(after.size()));
-		REQUIRE(bpf_prog_test_run_opts(bpf_program__fd(object_->progs.xsk_def_prog), &options) == 0);
-		return {options.retval, std::move(after)};
+			    .data_size_out = static_cast<__u32>(after.size()),
+			    .ctx_in = is_tc ? &context : nullptr,
+			    .ctx_size_in = is_tc ? __u32{sizeof context} : 0, .flags = flags);
+		const int error = bpf_prog_test_run_opts(bpf_program__fd(program()), &options);
+		REQUIRE((error == 0 || is_tc)); // The kernel makes no socket buffer of some truncated frames.
+		return {error != 0 ? error : static_cast<int>(options.retval), std::move(after)};
 	}
 
 	// The two programs may stamp an entry in different ticks, so only the fact of the stamp is kept.
@@ -130,6 +142,10 @@ public:
 	}
 
 private:
+	[[nodiscard]] bpf_program *program() const
+	{
+		return bpf_object__next_program(object_->obj, nullptr);
+	}
 	static int append_event(void *events, void *event, std::size_t bytes)
 	{
 		static_assert(offsetof(nw_event, time_ns) == 0);
@@ -148,15 +164,14 @@ private:
 		REQUIRE(bpf_map_update_elem(bpf_map__fd(map), &key, &value, 0) == 0);
 	}
 
-	std::unique_ptr<neuwerk_bpf, void (*)(neuwerk_bpf *)> object_{neuwerk_bpf__open(),
-								      neuwerk_bpf__destroy};
+	std::unique_ptr<Skeleton, void (*)(Skeleton *)> object_{Skeleton::open(), Skeleton::destroy};
 	Fd second_segment_;
 	Frame events_;
 	std::unique_ptr<ring_buffer, void (*)(ring_buffer *)> ring_{nullptr, ring_buffer__free};
 };
 
 // Returns whether the round had events.
-bool compare_round(std::uint64_t seed, Program &both, Program &general)
+bool compare_round(std::uint64_t seed, auto &both, auto &general)
 {
 	CAPTURE(seed);
 	RandomTraffic traffic(seed);
@@ -165,7 +180,8 @@ bool compare_round(std::uint64_t seed, Program &both, Program &general)
 	for (std::size_t number = 0; number < frames_per_round; number++) {
 		const Frame frame = traffic.next_frame();
 		CAPTURE(number);
-		REQUIRE((both.run(frame) == general.run(frame)));
+		const __u32 segment_bytes = number % 8 == 0 ? number % 31 : 0;
+		REQUIRE((both.run(frame, segment_bytes) == general.run(frame, segment_bytes)));
 	}
 	for (__u32 verdict = 0; verdict < NW_VERDICT_COUNT; verdict++) {
 		CAPTURE(verdict);
@@ -181,29 +197,72 @@ bool compare_round(std::uint64_t seed, Program &both, Program &general)
 	return !events.empty();
 }
 
-} // namespace
-
-TEST_CASE("the short path gives the same action, bytes, counters, events and entries as the general pipeline")
+template <typename Skeleton>
+void compare_paths(bool is_multi_buffer, nw_verdict handover)
 {
 	libbpf_set_print(nullptr);
 	const std::uint64_t round_count = secure_getenv("NW_SOAK") ? 5000 : 100;
 	const std::uint64_t frame_count = round_count * frames_per_round;
-	for (const bool is_multi_buffer : {false, true}) {
-		Program both(true, is_multi_buffer), general(false, is_multi_buffer);
-		const std::uint64_t first = properties::seed_of_the_run();
-		std::uint64_t rounds_with_events = 0;
-		for (std::uint64_t seed = first; seed < first + 2 * round_count; seed++)
-			if ((seed % 2 == 1) == is_multi_buffer)
-				rounds_with_events += compare_round(seed, both, general);
-		CHECK(rounds_with_events > round_count / 4);
-		const __u64 forwarded = both.counted(NW_VERDICT_forwarded_in_xdp).first;
-		CHECK(forwarded > frame_count / 10);
-		for (const nw_verdict verdict :
-		     {NW_VERDICT_denied_by_rule, NW_VERDICT_dropped_malformed, NW_VERDICT_dropped_checksum,
-		      NW_VERDICT_dropped_blocked, NW_VERDICT_dropped_no_poller, NW_VERDICT_dropped_wrong_side,
-		      NW_VERDICT_dropped_flow_denied, NW_VERDICT_dropped_martian,
-		      NW_VERDICT_passed_to_kernel})
-			CHECK_MESSAGE(both.counted(verdict).first > 0, "no frame had the verdict ", verdict);
-		MESSAGE(frame_count, " frames, of which ", forwarded, " were forwarded");
+	Program<Skeleton> both(true, is_multi_buffer), general(false, is_multi_buffer);
+	const std::uint64_t first = properties::seed_of_the_run();
+	std::uint64_t rounds_with_events = 0;
+	for (std::uint64_t seed = first; seed < first + 2 * round_count; seed++)
+		if ((seed % 2 == 1) == is_multi_buffer)
+			rounds_with_events += compare_round(seed, both, general);
+	CHECK(rounds_with_events > round_count / 4);
+	const __u64 forwarded = both.counted(NW_VERDICT_forwarded_in_xdp).first;
+	CHECK(forwarded > frame_count / 10);
+	for (const nw_verdict verdict :
+	     {NW_VERDICT_denied_by_rule, NW_VERDICT_dropped_malformed, NW_VERDICT_dropped_checksum,
+	      NW_VERDICT_dropped_blocked, handover, NW_VERDICT_dropped_wrong_side,
+	      NW_VERDICT_dropped_flow_denied, NW_VERDICT_dropped_martian, NW_VERDICT_passed_to_kernel})
+		CHECK_MESSAGE(both.counted(verdict).first > 0, "no frame had the verdict ", verdict);
+	MESSAGE(frame_count, " frames, of which ", forwarded, " were forwarded");
+}
+
+// Nothing reads the card's sum of such a packet.
+bool lacks_udp_checksum(const Frame &frame)
+{
+	const auto *ip = reinterpret_cast<const nw_wire_ipv4 *>(&frame[NW_ETHERNET_BYTES]);
+	return ip->protocol == NW_PROTOCOL_UDP &&
+	       reinterpret_cast<const nw_wire_udp *>(ip + 1)->checksum_be == 0;
+}
+
+} // namespace
+
+TEST_CASE("the short path gives the same action, bytes, counters, events and entries as the general pipeline")
+{
+	for (const bool is_multi_buffer : {false, true})
+		compare_paths<neuwerk_bpf>(is_multi_buffer, NW_VERDICT_dropped_no_poller);
+}
+
+TEST_CASE("the short path of generic mode equals its general pipeline, also for merged packets")
+{
+	compare_paths<generic_bpf>(false, NW_VERDICT_handed_to_poller);
+}
+
+// Faults of other translators: https://github.com/cilium/cilium/pull/16604,
+// https://github.com/google/gvisor/pull/13526
+TEST_CASE("generic mode writes the bytes of native mode, and keeps a card's sum of the packet valid")
+{
+	Program<neuwerk_bpf> native(true);
+	Program<generic_bpf> generic(true);
+	const __u32 flags = generic.run(Frame(64), 0, checks_card_sum).first == -EINVAL ? 0 : checks_card_sum;
+	std::size_t compared_count = 0;
+	for (std::uint64_t seed = 0; seed < 20; seed++) {
+		RandomTraffic traffic(seed);
+		native.install(traffic);
+		generic.install(traffic);
+		for (std::size_t number = 0; number < frames_per_round; number++) {
+			const Frame frame = traffic.next_frame();
+			const auto [action, expected] = native.run(frame);
+			if (action != XDP_TX)
+				continue;
+			const auto result = generic.run(frame, 0, lacks_udp_checksum(frame) ? 0 : flags);
+			REQUIRE_MESSAGE(result.first == TC_ACT_REDIRECT, seed, " ", number);
+			REQUIRE_MESSAGE((result.second == expected), seed, " ", number);
+			compared_count++;
+		}
 	}
+	CHECK(compared_count > frames_per_round);
 }
