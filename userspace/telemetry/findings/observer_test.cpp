@@ -227,6 +227,9 @@ TEST_CASE("the key of a finding is the one that the web UI computes")
 	finding.type = "tls_deny";
 	finding.sni = "SNI.example";
 	CHECK(observe::dedup_key(finding) == "tls:" + p + ":clients:sni.example:198.51.100.7:443");
+	finding.proto = 17;
+	CHECK(observe::dedup_key(finding).ends_with(":443/udp"));
+	finding.proto = 6;
 	finding.reason = "policy";
 	CHECK(observe::dedup_key(finding).ends_with(":443"));
 	finding.reason = "client_rejects_ca";
