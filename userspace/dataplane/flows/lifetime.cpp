@@ -114,7 +114,10 @@ std::optional<std::uint64_t> Tracker::next_due_ns() const
 {
 	if (sweep_.is_running() || names_.is_scanning() || table_.is_filling_tags())
 		return 0;
-	const auto due_ns = wheel_.next_due_ns();
+	constexpr std::uint64_t step_ns = tick_ns / 4; // Several slots of the wheel share one wake-up.
+	auto due_ns = wheel_.next_due_ns();
+	if (due_ns)
+		due_ns = (*due_ns + step_ns - 1) / step_ns * step_ns;
 	return memory_.config->flows_move ? std::min(growth_.due_ns, due_ns.value_or(UINT64_MAX)) : due_ns;
 }
 

@@ -71,7 +71,9 @@ static_assert(buffer_bytes >= socket_frame_bytes + XDP_PACKET_HEADROOM + RTE_PKT
 	      "the largest frame of an AF_XDP socket fits");
 static_assert(poller_device_limit == RTE_MAX_ETHPORTS);
 // For frames that wait for a neighbour or a first fragment, for bursts, and for the fragments of one frame.
-constexpr unsigned jumbo_buffers = HeldFrames::limit + 448;
+// The pool's cache returns the buffer that was freed last, which is still in the CPU's cache.
+constexpr unsigned cached_jumbo_buffers = 32,
+		   jumbo_buffers = HeldFrames::limit + 448 + 2 * cached_jumbo_buffers;
 constexpr std::uint16_t jumbo_buffer_bytes = RTE_PKTMBUF_HEADROOM + NW_ETHERNET_BYTES + NW_MTU_MAX_BYTES;
 // A queue's fill ring is always full; the rest are frames in our hands. A worker's first queue also sends.
 constexpr unsigned cached_buffers = 256;
@@ -409,8 +411,8 @@ Result<std::vector<DataPorts>> DataPorts::start(std::span<const std::string> int
 					: start_library(*devices, core, run);
 	if (!started)
 		return tl::unexpected(started.error());
-	rte_mempool *jumbo_pool =
-		rte_pktmbuf_pool_create("jumbo", jumbo_buffers, 0, 0, jumbo_buffer_bytes, SOCKET_ID_ANY);
+	rte_mempool *jumbo_pool = rte_pktmbuf_pool_create("jumbo", jumbo_buffers, cached_jumbo_buffers, 0,
+							  jumbo_buffer_bytes, SOCKET_ID_ANY);
 	if (!jumbo_pool)
 		return fail(ErrorKind::resource_exhausted,
 			    text("no memory for packet buffers: ", rte_strerror(rte_errno)));

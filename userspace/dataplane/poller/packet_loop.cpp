@@ -275,6 +275,8 @@ void PacketLoop::after_sleep(const Sleep &sleep)
 {
 	if (std::ranges::any_of(parts_.netlink.fds(), [&](int fd) { return sleep.was_woken_by(fd); }))
 		next_rare_ns_ = 0;
+	else if (held_.is_empty() && early_.count() == 0) // The sleep has shown that netlink has nothing.
+		next_rare_ns_ = std::min(now_monotonic_ns() + rare_ns, next_tidy_ns_);
 }
 
 void PacketLoop::count(nw_verdict verdict, Traffic traffic) const
