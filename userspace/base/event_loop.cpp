@@ -57,9 +57,12 @@ struct Ticker {
 	Duration period;
 	std::function<void()> task;
 
+	// Ticks fall on multiples of the period, or of a second, so that several share one wake-up.
 	void wait()
 	{
-		timer.expires_after(period);
+		const Duration step = std::min<Duration>(period, std::chrono::seconds(1));
+		const auto due = asio::steady_timer::clock_type::now() + period + step / 2;
+		timer.expires_at(due - due.time_since_epoch() % step);
 		timer.async_wait([this](boost::system::error_code error) {
 			if (error)
 				return;

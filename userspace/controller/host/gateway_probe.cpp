@@ -31,7 +31,8 @@ Result<NeighbourState> GatewayProbe::neighbour(std::uint32_t interface_index, Ad
 	if (is_answered)
 		gateway.asked = {};
 	const bool is_silent = !is_answered && now - gateway.asked >= reply_timeout;
-	if (now >= gateway.next) {
+	constexpr Duration timer_jitter = std::chrono::milliseconds(5); // A probe must not miss its tick.
+	if (now + timer_jitter >= gateway.next) {
 		arp_.ask(interface_index, address, is_silent);
 		if (is_answered)
 			gateway.asked = now;

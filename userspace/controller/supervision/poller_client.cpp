@@ -10,6 +10,7 @@
 #include "neuwerk/v1/dataplane.grpc.pb.h"
 
 #include <grpcpp/grpcpp.h>
+#include <unistd.h>
 
 #include <chrono>
 #include <condition_variable>
@@ -165,9 +166,10 @@ void PollerClient::watch_batches(std::function<void(v1::EventBatch &)> take)
 			take(batch);
 			position.set(position.get() + batch.lost() + dataplane::count_of(batch));
 		};
-		do
-			(void)state->watch_once<v1::EventBatch>(&v1::Dataplane::Stub::WatchBatches,
-								take_and_advance, &position);
+		do // Most nodes run no proxy, and gRPC would try to connect for ever.
+			if (access(state->socket.c_str(), F_OK) == 0)
+				(void)state->watch_once<v1::EventBatch>(&v1::Dataplane::Stub::WatchBatches,
+									take_and_advance, &position);
 		while (state->pause());
 	});
 }

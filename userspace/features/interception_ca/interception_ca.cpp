@@ -118,7 +118,8 @@ void InterceptionCa::Worker::start(Phase phase)
 					follow_store();
 				});
 			});
-		thread_.start(ca_tick_period, [this] { follow_store(); });
+		thread_.start(context_.config.publication ? ca_tick_period : ca_read_period / 2,
+			      [this] { follow_store(); });
 		follows_store_ = true;
 		is_started_ = true;
 	}
