@@ -11,7 +11,7 @@ set_property(TEST e2e_flood APPEND PROPERTY ENVIRONMENT NW_SEES_KERNEL_THREADS=1
 add_executable(nw_flood flood.cpp)
 nw_optimised(nw_flood)
 add_dependencies(live_programs nw_flood)
-nw_timing(e2e_fairness e2e_first_burst)
+nw_timing(e2e_fairness e2e_first_burst e2e_reporting)
 
 nw_variant_cases(e2e_cluster_certificates LongAway.*)
 nw_variant_cases(e2e_cluster_changes Growth.* Replacement.*)

@@ -6,9 +6,9 @@ import re
 import signal
 import socket
 import subprocess
-import threading
 
 from lab.appliance import Appliance, LiveTest, eventually, main, measured, policy_of, rule
+from lab.events import Events
 from lab.hosts import APPLIANCE, CLIENT, FAR, SERVER, TcpServer, UdpServer, answer_lines, ask, ask_udp
 
 WEB = rule("web", "allow", proto="tcp", dst_ips=[FAR], dst_ports=[7200])
@@ -22,33 +22,6 @@ def received_by(appliance):
     """rx_packets of the data ports, as the kernel counts them."""
     lines = (line.split(":") for line in appliance.gate.run("cat", "/proc/net/dev", check=True).stdout.splitlines()[2:])
     return sum(int(counts.split()[1]) for name, counts in lines if name.strip() in appliance.interfaces)
-
-
-class Events:
-    """neuwerkctl events, collected while the block runs."""
-
-    def __init__(self, appliance):
-        self._child = subprocess.Popen([*appliance.ctl_words(), "-o", "jsonl", "events"], stdout=subprocess.PIPE,
-                                       stderr=subprocess.DEVNULL, text=True)
-        self.seen = []
-        self._reader = threading.Thread(target=self._read, daemon=True)
-        self._reader.start()
-
-    def _read(self):
-        for line in self._child.stdout:
-            self.seen.append(json.loads(line))
-
-    def find(self, **wanted):
-        return [event for event in self.seen if all(event[key] == value for key, value in wanted.items())]
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self._child.kill()
-        self._reader.join()
-        self._child.stdout.close()
-        self._child.wait()
 
 
 class Operation(LiveTest):

@@ -52,11 +52,13 @@ public:
 			const std::scoped_lock lock(state_->mutex);
 			return queue_.empty() ? std::nullopt : std::optional(take());
 		}
-		// Returns false if no item arrives within the timeout.
+		// Returns false if no item arrives within the timeout, or before close().
 		[[nodiscard]] bool next(Item &item, std::chrono::milliseconds timeout)
 		{
 			std::unique_lock lock(state_->mutex);
-			if (!state_->published.wait_for(lock, timeout, [this] { return !queue_.empty(); }))
+			state_->published.wait_for(lock, timeout,
+						   [this] { return !queue_.empty() || state_->is_closed; });
+			if (queue_.empty())
 				return false;
 			item = take();
 			return true;

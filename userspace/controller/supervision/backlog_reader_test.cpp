@@ -20,7 +20,7 @@ struct BacklogService final : v1::Dataplane::Service {
 	grpc::Status WatchBatches(grpc::ServerContext *context, const v1::WatchRequest *,
 				  grpc::ServerWriter<v1::EventBatch> *writer) override
 	{
-		backlog.serve(*context, *writer, false);
+		backlog.serve(*context, *writer);
 		return grpc::Status::OK;
 	}
 	dataplane::Backlog backlog;
@@ -54,6 +54,7 @@ TEST_CASE("events from before the start and from between two readers are deliver
 		const auto reader = read_backlog(socket, events, files);
 		REQUIRE(arrived.get_future().wait_for(std::chrono::seconds(30)) == std::future_status::ready);
 	}
+	poller.backlog.close();
 	CHECK(rules == std::vector<std::uint32_t>{1, 2, 3});
 	CHECK(!read_backlog(socket, events, files));
 	CHECK(!files.read(EventPosition::path_of(socket)));

@@ -2,7 +2,6 @@
 #include "dataplane/events/backlog.h"
 
 #include <algorithm>
-#include <thread>
 
 namespace neuwerk::dataplane {
 
@@ -15,8 +14,10 @@ void Backlog::push(std::uint64_t lost, std::string_view records, std::string_vie
 	if (count == 0)
 		return;
 	if (chunks_.empty() || chunks_.back().end != next_ ||
-	    chunks_.back().records.size() + records.size() > batch_limit_count * sizeof(EventRecord))
+	    chunks_.back().records.size() + records.size() > batch_limit_count * sizeof(EventRecord)) {
 		chunks_.push_back({next_, next_});
+		chunk_begun_.notify_all();
+	}
 	chunks_.back().records += records;
 	chunks_.back().details += details;
 	if (!name.empty()) {
@@ -46,6 +47,25 @@ void Backlog::add(const EventRecord &record, const model::FlowDetails &details, 
 	     {reinterpret_cast<const char *>(&details), sizeof details}, server_name);
 }
 
+void Backlog::close()
+{
+	const std::scoped_lock lock(mutex_);
+	is_closed_ = true;
+	added_.notify_all();
+	chunk_begun_.notify_all();
+}
+
+bool Backlog::has_events_from(std::uint64_t position) const
+{
+	return !chunks_.empty() && chunks_.back().end > position;
+}
+
+bool Backlog::has_ended(std::uint64_t position)
+{
+	const std::scoped_lock lock(mutex_);
+	return is_closed_ && !has_events_from(position);
+}
+
 std::uint64_t Backlog::resume(std::uint64_t position)
 {
 	const std::scoped_lock lock(mutex_);
@@ -57,18 +77,14 @@ std::uint64_t Backlog::resume(std::uint64_t position)
 
 v1::EventBatch Backlog::read(std::uint64_t &position, std::chrono::milliseconds timeout)
 {
-	// A message for each event would cost more than its flow.
-	constexpr std::chrono::milliseconds batching_delay(2);
 	v1::EventBatch batch;
 	std::unique_lock lock(mutex_);
-	if (!added_.wait_for(lock, timeout,
-			     [&] { return !chunks_.empty() && chunks_.back().end > position; }))
+	added_.wait_for(lock, timeout, [&] { return is_closed_ || has_events_from(position); });
+	if (!has_events_from(position))
 		return batch;
-	if (next_ - position < batch_limit_count) {
-		lock.unlock();
-		std::this_thread::sleep_for(batching_delay);
-		lock.lock();
-	}
+	if (batch_period_.count() > 0)
+		chunk_begun_.wait_for(lock, batch_period_,
+				      [&] { return is_closed_ || chunks_.back().begin > position; });
 	const Chunk &chunk = *std::ranges::upper_bound(chunks_, position, {}, &Chunk::end);
 	const std::size_t count = chunk.end - std::max(position, chunk.begin);
 	batch.set_records(chunk.records.substr(chunk.records.size() - count * sizeof(EventRecord)));

@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+#include <future>
+
 namespace neuwerk::dataplane {
 
 namespace {
@@ -32,6 +34,23 @@ struct BacklogReader {
 };
 
 } // namespace
+
+TEST_CASE("a reader waits for its batch period only until the batch is full or the backlog closes")
+{
+	Backlog backlog(std::chrono::hours(1));
+	std::uint64_t position = backlog.resume(0);
+	const auto read = [&] { return count_of(backlog.read(position, std::chrono::hours(1))); };
+	backlog.add(EventRecord{});
+	auto first = std::async(std::launch::async, read);
+	CHECK(first.wait_for(std::chrono::milliseconds(20)) == std::future_status::timeout);
+	for (std::size_t i = 0; i < Backlog::batch_limit_count; i++)
+		backlog.add(EventRecord{});
+	CHECK(first.get() == Backlog::batch_limit_count);
+	auto second = std::async(std::launch::async, read);
+	backlog.close();
+	CHECK(second.get() == 1);
+	CHECK(read() == 0);
+}
 
 TEST_CASE_FIXTURE(BacklogReader, "a reader gets again what was sent and not processed")
 {

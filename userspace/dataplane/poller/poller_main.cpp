@@ -171,8 +171,8 @@ Result<> poll_until_stopped(const Options &options, Maps &maps, std::span<DataPo
 	clear_flow_tags(maps.memory().tags);
 
 	sleep_to_wake = nullptr;
-	service->stop();
 	subscribers.stop();
+	service->stop();
 	unlink((options.run + "/dataplane.sock").c_str());
 	return {};
 }

@@ -31,8 +31,6 @@ namespace {
 
 namespace v1 = neuwerk::v1;
 
-// How soon a stream notices that its reader is gone, or that the poller stops.
-constexpr auto stream_patience = std::chrono::milliseconds(200);
 constexpr auto stop_patience = std::chrono::milliseconds(500);
 constexpr std::uint32_t cancel_check_lines = 1u << 16;
 
@@ -153,7 +151,7 @@ public:
 	grpc::Status WatchBatches(grpc::ServerContext *context, const v1::WatchRequest *,
 				  grpc::ServerWriter<v1::EventBatch> *writer) override
 	{
-		if (sources_.subscribers->backlog().serve(*context, *writer, stopping_))
+		if (sources_.subscribers->backlog().serve(*context, *writer))
 			return grpc::Status::OK;
 		return stream_events(*context, *writer,
 				     [&](const v1::EventBatch &batch) { return writer->Write(batch); });
@@ -170,8 +168,8 @@ private:
 		const auto subscription = sources_.subscribers->subscribe();
 		writer.SendInitialMetadata(); // the client knows from when on it sees everything
 		v1::EventBatch batch;
-		while (!stopping_ && !context.IsCancelled())
-			if (subscription->next(batch, stream_patience) && !send(batch))
+		while (!subscription->ended() && !context.IsCancelled())
+			if (subscription->next(batch, cancel_check_period) && !send(batch))
 				break;
 		return grpc::Status::OK;
 	}

@@ -1,12 +1,16 @@
-// Events from the packet thread to everybody who watches, each with a bounded queue of its own.
+// Passes the packet thread's events to subscribers in batches. Each subscriber has a bounded queue.
+//
+// The first event after a quiet period leaves at once. Later ones wait for a full batch, or for one period.
+// A sample of a denied or audited packet ends that wait, because neuwerkd names its finding by recent DNS
+// answers.
 #pragma once
 
 #include "base/broadcast.h"
-#include "base/fd.h"
 #include "base/result.h"
 #include "dataplane/events/backlog.h"
 #include "dataplane/flows/tracker.h"
 #include "dataplane/poller/event_ring.h"
+#include "dataplane/poller/sleep.h"
 
 #include <cstdint>
 #include <thread>
@@ -20,9 +24,9 @@ public:
 
 	using Subscription = Broadcast<v1::EventBatch>::Subscription;
 
-	Subscribers();
+	explicit Subscribers(std::chrono::nanoseconds batch_period = event_batch_period);
 	[[nodiscard]] Result<> start();
-	void stop();
+	void stop(); // It delivers the remaining events, and ends the subscriptions.
 	~Subscribers() override;
 
 	// Packet thread: never waits. Events may lie in the ring until flush().
@@ -41,13 +45,18 @@ public:
 	[[nodiscard]] std::uint64_t lost() const; // for all subscribers or for one
 
 private:
+	void push(QueuedEvent event);
+	[[nodiscard]] bool is_wait_over(std::size_t awaited_count) const;
 	void distribute();
-	[[nodiscard]] std::size_t deliver();
+	void await_events(std::size_t count, std::optional<std::uint64_t> timeout_ns);
+	void deliver();
 
+	const std::chrono::nanoseconds batch_period_;
 	EventRing ring_;
 	std::uint64_t reported_ring_losses_ = 0; // belongs to the thread
-	Fd arrived_;                             // eventfd
-	std::atomic<bool> reader_sleeps_ = false;
+	Sleep sleep_;
+	std::atomic<std::size_t> awaited_count_ = 0; // of events that wake the thread; 0: it is awake
+	std::atomic<bool> has_sample_ = false, awaits_sample_ = false;
 	std::atomic<bool> stopping_ = false;
 	Broadcast<v1::EventBatch> queues_; // The packet thread never touches it.
 	Backlog backlog_;

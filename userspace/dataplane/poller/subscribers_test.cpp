@@ -101,3 +101,44 @@ TEST_CASE("the details of a flow reach its event, and an older poller's batch ha
 	unpack(batch, FlowEvents::each, keep);
 	CHECK(last.external_address().empty());
 }
+
+// Other collectors lose bursts while they sleep: https://github.com/draios/sysdig/pull/1372
+TEST_CASE("the first event leaves at once, and later ones with a full batch or at the stop")
+{
+	Subscribers subscribers(1h);
+	const auto subscription = subscribers.subscribe();
+	const auto send = [&](std::size_t count) {
+		for (; count > 0; count--) {
+			subscribers.event({.kind = NW_EVENT_flow_started}, {});
+			subscribers.flush();
+		}
+	};
+	const auto next_count = [&](std::chrono::milliseconds timeout) {
+		neuwerk::v1::EventBatch batch;
+		return subscription->next(batch, timeout) ? count_of(batch) : 0;
+	};
+	send(1);
+	REQUIRE(subscribers.start());
+	CHECK(next_count(10s) == 1);
+	send(5);
+	CHECK(next_count(20ms) == 0);
+	send(Subscribers::batch_limit_count);
+	CHECK(next_count(10s) == Subscribers::batch_limit_count);
+	subscribers.stop();
+	CHECK(next_count(10s) == 5);
+	REQUIRE(subscription->ended());
+	CHECK(next_count(1h) == 0);
+}
+
+TEST_CASE("a sample of a denial does not wait for the batch period")
+{
+	Subscribers subscribers(1h);
+	REQUIRE(subscribers.start());
+	const auto subscription = subscribers.subscribe();
+	for (const __u8 kind : {NW_EVENT_flow_started, NW_EVENT_audited, NW_EVENT_denied}) {
+		subscribers.event({.kind = kind}, {});
+		subscribers.flush();
+		neuwerk::v1::EventBatch batch;
+		CHECK(subscription->next(batch, 10s));
+	}
+}

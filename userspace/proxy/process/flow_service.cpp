@@ -80,7 +80,7 @@ public:
 	grpc::Status WatchBatches(grpc::ServerContext *context, const v1::WatchRequest *,
 				  grpc::ServerWriter<v1::EventBatch> *writer) override
 	{
-		if (!backlog_.serve(*context, *writer, false))
+		if (!backlog_.serve(*context, *writer))
 			return {grpc::StatusCode::INVALID_ARGUMENT, "the call has no position"};
 		return grpc::Status::OK;
 	}

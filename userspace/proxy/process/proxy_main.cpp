@@ -174,7 +174,7 @@ void report_throttled(Flows &flows, dataplane::Backlog &backlog, Outbox &outbox)
 	SnatFlows snat = open_snat_flows(options, *memory.config, maps);
 	const SystemClock clock;
 	Outbox outbox(clock, set_file.tables());
-	dataplane::Backlog backlog;
+	dataplane::Backlog backlog(dataplane::event_batch_period);
 	const auto select = std::bind_front(&inspection::LivePolicy::select, &policy);
 	Engine engine({.select = select,
 		       .generation = [&] { return policy.generation(); },
@@ -218,8 +218,9 @@ void report_throttled(Flows &flows, dataplane::Backlog &backlog, Outbox &outbox)
 		report_throttled(engine.flows(), backlog, outbox);
 	}
 	engine.flows().report_shutdown();
-	if (engine.flows().client_count() != 0)
-		std::this_thread::sleep_for(record_delivery_time);
+	backlog.close();
+	std::this_thread::sleep_for(engine.flows().client_count() != 0 ? record_delivery_time
+								       : dataplane::event_batch_period);
 	_exit(exit_ok); // The kernel resets the open connections.
 }
 

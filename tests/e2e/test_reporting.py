@@ -1,0 +1,59 @@
+"""Flows are reported in batches, soon, and exactly once, also when the poller stops."""
+import itertools
+import os
+import signal
+import socket
+import statistics
+import time
+
+from lab.appliance import Appliance, LiveTest, eventually, main, measured
+from lab.events import Events
+from lab.hosts import FAR
+
+PORT, FLOW_COUNT, FLOW_PAUSE_S = 7300, 150, 0.01
+DELAY_LIMIT_S = 0.25
+
+
+class Reporting(LiveTest):
+    source_ports = itertools.count(20_000)
+
+    @classmethod
+    def make(cls):
+        return Appliance("reporting")
+
+    def setUp(self):
+        self.server = self.enterContext(self.appliance.internet.socket(socket.SOCK_DGRAM, (FAR, PORT)))
+        self.events = self.enterContext(Events(self.appliance))
+        eventually(lambda: self.begin_flow() and self.events.find(kind="flow_started"), "the stream is open")
+
+    def begin_flow(self):
+        """Returns the source port, and the time at which the server had the datagram."""
+        time.sleep(FLOW_PAUSE_S)
+        port = next(self.source_ports)
+        with self.appliance.client.socket(socket.SOCK_DGRAM, ("", port)) as client:
+            client.sendto(b"first", (FAR, PORT))
+        self.server.recv(100)
+        return port, time.monotonic()
+
+    def await_starts(self, begun):
+        eventually(lambda: self.events.find(kind="flow_started", source_port=max(begun)), "the last flow is reported")
+        starts = [event for event in self.events.find(kind="flow_started") if event["source_port"] in begun]
+        self.assertEqual([event["source_port"] for event in starts], list(begun))
+        return starts
+
+    def test_1_steady_flows_arrive_in_batches_within_the_delay(self):
+        begun = dict(self.begin_flow() for _ in range(FLOW_COUNT))
+        delays_s = [event["read_s"] - begun[event["source_port"]] for event in self.await_starts(begun)]
+        measured(f"delay: median {statistics.median(delays_s):.3f} s, longest {max(delays_s):.3f} s")
+        self.assertGreater(statistics.median(delays_s), 3 * FLOW_PAUSE_S)
+        self.assertLess(statistics.quantiles(delays_s)[-1], DELAY_LIMIT_S)  # A busy machine may delay a batch.
+
+    def test_2_a_poller_that_stops_reports_its_last_flows(self):
+        poller = self.appliance.poller_pid()
+        begun = dict(self.begin_flow() for _ in range(3))
+        os.kill(poller, signal.SIGTERM)
+        self.await_starts(begun)
+
+
+if __name__ == "__main__":
+    main()
