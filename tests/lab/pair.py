@@ -134,6 +134,10 @@ class Pair(contextlib.ExitStack):
         """Node 1 is active, and node 2 can take over."""
         self.await_active(self.first)
         for node in self.nodes:
-            with node._log_on_failure():
+            try:
                 eventually(lambda node=node: (status := node.pair_status()).get("in_sync") and status["peer"]["ready"], "in sync", TIMEOUT_S)
+            except AssertionError as failure:
+                for each in self.nodes:
+                    failure.add_note(f"node {each.number}: {each.pair_status()}\n{each.http('/ready')}\n{each.log()[-3000:]}")
+                raise
         eventually(lambda: not self.second.virtual_addresses(), "node 2 is the standby")
