@@ -18,7 +18,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 TOPIC_OPTIONS = {"dataplane": ["--only", "neuwerk"], "dns": ["--no-peers"], "api": [], "flows": [], "rules": [], "edits": [], "connections": [],
-                 "tcp": [], "cluster": ["--kills", "0", "--policies", "0"]}
+                 "tcp": [], "gateway": [], "proxy": ["--no-peers"], "cluster": ["--kills", "0", "--policies", "0"]}
+PROXY_HOST = "nw_proxy_host"  # It contains the proxy, so it is no load generator.
 CONFIDENCE = 0.9
 
 
@@ -44,13 +45,16 @@ def conclusion(ratios: Sequence[float], is_less_better: bool) -> str:
     return f"{low:.2f} to {high:.2f}  {word}"
 
 
-def build_commit(commit: str) -> Path:
+def build_commit(commit: str, topic: str) -> Path:
     """Builds the release of a commit below build/against, where it stays for the next run."""
     found = subprocess.run(["git", "-C", ROOT, "rev-parse", "-q", "--verify", f"{commit}^{{commit}}"], capture_output=True, text=True, check=False)
     if found.returncode:
         sys.exit(f"bench: --against: {commit!r} is neither a commit nor a build folder")
     subprocess.run([ROOT / "scripts/build", found.stdout.strip()], check=True)
-    return ROOT / "build" / "against" / found.stdout.strip() / "build" / "release"
+    build = ROOT / "build" / "against" / found.stdout.strip() / "build" / "release"
+    if topic == "proxy":
+        subprocess.run(["ninja", "-C", build, PROXY_HOST], check=True)
+    return build
 
 
 def combine(product: Path, tools: Path, folder: Path) -> Path:
@@ -58,7 +62,7 @@ def combine(product: Path, tools: Path, folder: Path) -> Path:
     (folder / "bin").mkdir(parents=True)
     (folder / "bpf").symlink_to(tools / "bpf")
     for program in (tools / "bin").glob("nw_*"):
-        (folder / "bin" / program.name).symlink_to(program)
+        (folder / "bin" / program.name).symlink_to(product / "bin" / PROXY_HOST if program.name == PROXY_HOST else program)
     for program in (product / "bin").glob("neuwerk*"):  # neuwerkd looks for the others beside its own file
         shutil.copy2(program, folder / "bin")
     return folder
@@ -86,7 +90,7 @@ def main() -> None:
     if any(word.startswith(("--json", "--svg")) for word in more):
         parser.error("--json and --svg describe one build, so they do not go with --against")
     ours = options.build.resolve()
-    other = Path(options.against).resolve() if (Path(options.against) / "bin").is_dir() else build_commit(options.against)
+    other = Path(options.against).resolve() if (Path(options.against) / "bin").is_dir() else build_commit(options.against, options.topic)
     samples: dict[str, dict[Row, list[float]]] = {"this": defaultdict(list), "other": defaultdict(list)}
     with tempfile.TemporaryDirectory(dir=ours) as scratch:
         builds = {name: combine(product, ours, Path(scratch) / name) for name, product in (("this", ours), ("other", other))}

@@ -28,6 +28,11 @@ class Chart:
     samples: Mapping[str, Sequence[float]]
     is_less_better: bool = True
 
+    def advantage(self, peer: str) -> float:
+        """The median ratio of the rounds. Above 1, `neuwerk` is better than the peer."""
+        pairs = zip(self.samples["neuwerk"], self.samples[peer], strict=True)
+        return statistics.median(theirs / ours if self.is_less_better else ours / theirs for ours, theirs in pairs)
+
 
 def figure(value: float) -> str:
     return f"{value:,.0f}" if value >= 100 else f"{value:.3g}"
@@ -38,6 +43,16 @@ def say_goal(what: str, value: float, at_least: float | None = None, at_most: fl
     wanted = f"at most {at_most}" if at_least is None else f"at least {at_least}"
     print(f"goal: {what}: {figure(value)}, wanted {wanted}: {'PASS' if is_met else 'MISS'}", flush=True)
     return is_met
+
+
+def print_ratios(charts: Sequence[Chart]) -> None:
+    print("Medians, with the minimum and maximum. A ratio above 1 means that Neuwerk is better.")
+    for chart in charts:
+        print(f"{chart.title}, {chart.unit}")
+        for label, values in chart.samples.items():
+            spread = f"{figure(min(values))} to {figure(max(values))}"
+            ratio = "" if label == "neuwerk" else f"{chart.advantage(label):8.2f}"
+            print(f"  {label:12}{figure(statistics.median(values)):>10}{spread:>24}{ratio}")
 
 
 def bars(chart: Chart, top: int) -> Iterator[str]:

@@ -199,7 +199,7 @@ class Bench:
 
 
 def run(options: argparse.Namespace) -> int:
-    rows = [row for row in ROWS if options.only in row.title]
+    rows = [dataclasses.replace(row, goals={}) if options.no_peers else row for row in ROWS if options.only in row.title]
     samples = {row.title: {name: [] for name in ("neuwerk", *row.goals)} for row in rows}
     with contextlib.ExitStack() as hold:
         folder = Path(hold.enter_context(tempfile.TemporaryDirectory()))
@@ -237,6 +237,7 @@ def main() -> int:
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--scale", type=float, default=1, help="multiplies the number of requests")
     parser.add_argument("--only", default="", help="run the rows whose title contains this text")
+    parser.add_argument("--no-peers", action="store_true", help="measure only Neuwerk")
     chart.add_options(parser)
     options = parser.parse_args()
     if os.environ.get("NW_BENCH_NAMESPACE") == NAMESPACE:

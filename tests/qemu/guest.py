@@ -97,11 +97,12 @@ class Guest:
 
     # The appliance
 
-    def start_appliance(self, inside: str, outside: str, policy: object, ipv6: bool = False, mode: str = "auto") -> None:
+    def start_appliance(self, inside: str, outside: str, policy: object, ipv6: bool = False, mode: str = "auto",
+                        flow_lines: int = 4096, more_config: str = "") -> None:
         """Sets up the appliance as an administrator would, with a flow table that fits the guest."""
         self.run(f"""neuwerkctl setup --inside {inside} --outside {outside} --yes --replace
                      sed -i 's/mode: auto/mode: {mode}/' /etc/neuwerk/config.yaml
-                     printf '  flow_lines: 4096\\n  flow_lines_max: 8192\\n  ipv6: {json.dumps(ipv6)}\\n' >>/etc/neuwerk/config.yaml
+                     printf '  flow_lines: {flow_lines}\\n  flow_lines_max: {2 * flow_lines}\\n  ipv6: {json.dumps(ipv6)}\\n{more_config}' >>/etc/neuwerk/config.yaml
                      neuwerkd >>/tmp/log 2>&1 & echo $! >/tmp/pid""")
         self.write("/tmp/policy.json", json.dumps(policy).encode())
         self.await_success("! kill -0 $(cat /tmp/pid) || neuwerkctl policy apply /tmp/policy.json")

@@ -12,7 +12,8 @@ from lab.appliance import BINARIES
 
 KERNELS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "neuwerk" / "kernels"
 MODULES = ["virtio_pci", "virtio_net", "virtio-rng", "8021q", "bonding", "sch_ingress", "cls_bpf"]
-NAT_MODULES = ["vmxnet3", "e1000e", "crc32c_generic", "nft_chain_nat", "nft_masq"]  # and the other cards; a kernel may lack some
+# These include the other cards. A kernel may lack some.
+NAT_MODULES = ["vmxnet3", "e1000e", "crc32c_generic", "nft_chain_nat", "nft_masq", "nft_flow_offload", "nf_flow_table_inet"]
 TOOL_MODULES = {"pppd": ["pppoe", "veth"], "wg": ["wireguard"]}
 TOOLS = ["dash", "ip", "ethtool", "bpftool", "xdp-filter", "xdp-loader"]
 OURS = ["neuwerkd", "neuwerk-dataplane", "neuwerk-proxy", "neuwerkctl"]
