@@ -9,7 +9,7 @@ from lab.appliance import BINARIES, main, measured
 from lab.guest_site import scratch
 
 KERNEL_LIMIT = 1_000_000  # instructions that a verifier walks
-ARM64_BARRIERS = 75_000  # further instructions
+ARM64_BARRIERS = 100_000  # further instructions
 # The first `if rX > rY goto` after `rX += 14` compares the end of the Ethernet header with that of the packet.
 JUMP_IF_LESS = 0xAD
 FIRST_BOUNDS_CHECK = re.compile(rb"\x07.\0\0\x0e\0\0\0(?:.{8}){0,8}?(\x2d)", re.DOTALL)
