@@ -101,6 +101,7 @@ SHARDS = [
 ]
 # No CI run has the time for a build for arm64, or for soak-cluster and soak-fabric-loss at their full length.
 ENDURANCE = [
+    Stage("endurance-memory", Soak(["service_memory"], "release", "product"), 15),
     Stage("arm64", images("images_arm64"), 30),
     Stage("endurance-cluster", Soak(["e2e_cluster_random_faults"]), 35, is_idle=True),
     Stage("endurance-fabric", Soak(["fabric_state"], environment={"NW_CASES": "Loss.*"}), 62, is_idle=True),
