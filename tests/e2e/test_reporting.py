@@ -1,4 +1,5 @@
 """Flows are reported in batches, soon, and exactly once, also when the poller stops."""
+import contextlib
 import itertools
 import os
 import signal
@@ -22,6 +23,7 @@ class Reporting(LiveTest):
         return Appliance("reporting")
 
     def setUp(self):
+        self.appliance.warm_up()
         self.server = self.enterContext(self.appliance.internet.socket(socket.SOCK_DGRAM, (FAR, PORT)))
         self.events = self.enterContext(Events(self.appliance))
         eventually(lambda: self.begin_flow() and self.events.find(kind="flow_started"), "the stream is open")
@@ -52,6 +54,16 @@ class Reporting(LiveTest):
         poller = self.appliance.poller_pid()
         begun = dict(self.begin_flow() for _ in range(3))
         os.kill(poller, signal.SIGTERM)
+        self.await_starts(begun)
+
+    def test_3_a_poller_that_ends_for_a_new_receive_queue_reports_its_last_flows(self):
+        poller, begun = self.appliance.poller_pid(), dict([self.begin_flow()])
+        self.appliance.gate.run("ethtool", "-L", "inside", "rx", 2, check=True)
+        self.server.settimeout(1)
+        with contextlib.suppress(TimeoutError):  # No poller serves for a moment.
+            while (flow := self.begin_flow()) and os.path.exists(f"/proc/{poller}"):
+                begun.update([flow])
+        eventually(lambda: self.appliance.poller_pid() not in (0, poller), "a new poller runs")
         self.await_starts(begun)
 
 

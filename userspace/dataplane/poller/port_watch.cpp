@@ -1,15 +1,15 @@
 // Polls the queues of the ports on a background thread.
 #include "dataplane/poller/port_watch.h"
 
-#include "base/error_codes.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "dataplane/receive_queues.h"
 
 #include <pthread.h>
-#include <unistd.h>
 
+#include <algorithm>
 #include <chrono>
+#include <csignal>
 #include <cstring>
 #include <memory>
 #include <thread>
@@ -21,32 +21,32 @@ namespace {
 
 constexpr auto period = std::chrono::seconds(1);
 
-void look_at(const WatchedPort &port)
+bool has_changed(const WatchedPort &port)
 {
 	if (__atomic_load_n(&port.entry->flags, __ATOMIC_RELAXED) != port.flags) {
 		log::info(text("interface ", port.interface,
 			       " has another mode now: ending, so that the next poller serves it"));
-		_exit(exit_failed);
+		return true;
 	}
 	if (port.flags & NW_PORT_GENERIC)
-		return;
+		return false;
 	const std::uint32_t now = receive_queues(port.interface).count;
 	if (now <= port.queue_count)
-		return;
+		return false;
 	log::warning(text("interface ", port.interface, " receives on ", now, " queues now, ",
 			  port.queue_count, " are served: ending, so that the next poller serves all"));
-	_exit(exit_failed);
+	return true;
 }
 
 void *watch(void *given)
 {
 	const std::unique_ptr<const std::vector<WatchedPort>> ports(
 		static_cast<std::vector<WatchedPort> *>(given));
-	for (;;) {
+	do
 		std::this_thread::sleep_for(period);
-		for (const WatchedPort &port : *ports)
-			look_at(port);
-	}
+	while (std::ranges::none_of(*ports, has_changed));
+	(void)std::raise(SIGTERM); // An orderly stop sends the events that wait for their batch.
+	return nullptr;
 }
 
 } // namespace
