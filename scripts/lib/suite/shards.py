@@ -71,6 +71,7 @@ SHARDS = [
     Stage("soak-dns", Soak(["names_test", "names_lifetime", "hosts_property_test"]), 10, ("userspace/features/dns/", "userspace/policy/dns/")),
     Stage("soak-proxy", Soak(["service_http", "service_real_clients", "engine_bounds", "engine_http2"], packages="clients"), 10,
           ("userspace/proxy/", "tests/proxy/", "userspace/features/service_plane/", "tests/service/", "tests/lab/service")),
+    Stage("soak-memory", Soak(["service_memory"], "release", "product"), 10, ("tests/service/test_memory",)),
     Stage("soak-protocols", Soak(["service_protocols"], packages="clients"), 4,
           ("userspace/proxy/", "userspace/features/service_plane/", "tests/service/", "tests/lab/service")),
     Stage("soak-console", Soak(["console_pages", "console_cluster", "console_feeds", "console_scale"], "release", "product"), 9,
@@ -101,7 +102,6 @@ SHARDS = [
 ]
 # No CI run has the time for a build for arm64, or for soak-cluster and soak-fabric-loss at their full length.
 ENDURANCE = [
-    Stage("endurance-memory", Soak(["service_memory"], "release", "product"), 15),
     Stage("arm64", images("images_arm64"), 30),
     Stage("endurance-cluster", Soak(["e2e_cluster_random_faults"]), 35, is_idle=True),
     Stage("endurance-fabric", Soak(["fabric_state"], environment={"NW_CASES": "Loss.*"}), 62, is_idle=True),

@@ -13,9 +13,14 @@ void Backlog::push(std::uint64_t lost, std::string_view records, std::string_vie
 	next_ += lost;
 	if (count == 0)
 		return;
-	if (chunks_.empty() || chunks_.back().end != next_ ||
-	    chunks_.back().records.size() + records.size() > batch_limit_count * sizeof(EventRecord)) {
+	const bool is_full = !chunks_.empty() && chunks_.back().records.size() + records.size() >
+							 batch_limit_count * sizeof(EventRecord);
+	if (is_full || chunks_.empty() || chunks_.back().end != next_) {
 		chunks_.push_back({next_, next_});
+		if (is_full) { // Buffers that grow by doubling have many sizes, and fragment the heap.
+			chunks_.back().records.reserve(batch_limit_count * sizeof(EventRecord));
+			chunks_.back().details.reserve(batch_limit_count * sizeof(model::FlowDetails));
+		}
 		chunk_begun_.notify_all();
 	}
 	chunks_.back().records += records;
