@@ -52,8 +52,8 @@ std::string_view NameRules::rule_name(GroupNumber group, std::uint32_t rule) con
 	for (const auto *unnamed : {&own->open, &own->last})
 		if (*unnamed && (*unnamed)->index == rule)
 			return (*unnamed)->id;
-	const auto found = std::ranges::find(own->rules, rule, &NameRule::index);
-	return found == own->rules.end() ? std::string_view() : found->id;
+	const std::uint32_t position = rule < own->by_index.size() ? own->by_index[rule] : NW_NO_RULE;
+	return position == NW_NO_RULE ? std::string_view() : own->rules[position].id;
 }
 
 GroupNumber NameRules::group_named(std::string_view name) const

@@ -80,6 +80,8 @@ NameGroup name_group_of(const model::SourceGroup &group, model::GroupNumber numb
 			patterns.push_back(rule.pattern);
 			out.by_pattern.push_back(position);
 		}
+		out.by_index.resize(group.rules.size(), NW_NO_RULE);
+		out.by_index[index] = position;
 		out.rules.push_back(std::move(rule));
 	}
 	out.takes_any_resolver = group.takes_any_resolver;

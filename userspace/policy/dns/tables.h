@@ -33,7 +33,7 @@ struct NameGroup {
 	NetworkSet sources;
 	std::vector<NameRule> rules = {}; // with names, in the order of evaluation
 	policy::NamePatterns patterns{{}};
-	std::vector<std::uint32_t> by_pattern = {}, by_set = {}; // positions in `rules`
+	std::vector<std::uint32_t> by_pattern = {}, by_set = {}, by_index = {}; // positions in `rules`
 	bool allows_by_name = false, takes_any_resolver = false;
 	std::uint32_t rank = 0;
 	// The first rule that allows some traffic to any destination, and the rule or default that matches

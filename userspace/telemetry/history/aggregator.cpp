@@ -47,22 +47,25 @@ Aggregator::Handle Aggregator::add(Record record)
 	const Amounts amounts = record.amounts;
 	record.position.id = id_of(record);
 	const std::scoped_lock lock(mutex_);
-	if (!entries_.contains(record.position.id))
+	auto found = entries_.find(record.position.id);
+	if (found == entries_.end()) {
 		apply_limits(record);
-	if (entries_.size() >= pending_limit_count && !entries_.contains(record.position.id)) {
-		lost_count_++;
-		return nullptr;
+		found = entries_.find(record.position.id);
 	}
-	Handle &entry = entries_[record.position.id];
-	if (!entry) {
+	if (found == entries_.end()) {
+		if (entries_.size() >= pending_limit_count) {
+			lost_count_++;
+			return nullptr;
+		}
 		for (std::string *text :
 		     {&record.hostname, &record.group, &record.rule, &record.detail, &record.workload})
 			*text = printable(printable(*text).substr(0, text_limit_bytes));
 		record.amounts = {};
-		entry = std::make_shared<Entry>(Entry{std::move(record)});
+		const std::int64_t id = record.position.id;
+		found = entries_.emplace(id, std::make_shared<Entry>(Entry{std::move(record)})).first;
 	}
-	count(entry, amounts);
-	return entry;
+	count(found->second, amounts);
+	return found->second;
 }
 
 void Aggregator::add_to(const Handle &entry, const Amounts &more)
