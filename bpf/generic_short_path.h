@@ -48,7 +48,7 @@ NW_STEP int nw_run_short_path(struct __sk_buff *skb, const struct nw_plain *plai
 		sums.flags = BPF_F_MARK_MANGLED_0;
 	}
 	struct nw_entry_view entry = {};
-	if (nw_rarely(nw_find_in_place(plain, nw_flow_hash(&packet.tuple, plain->config->hash_seed), 0,
+	if (nw_rarely(nw_find_in_place(plain, nw_flow_hash(&packet.tuple, plain->config->hash_seed),
 				       &entry) != NW_READ_stable))
 		return NW_SHORT_DECLINED;
 	const int port = nw_handle_short_hit(plain, entry);

@@ -105,7 +105,7 @@ static __always_inline int nw_run_short_path(struct xdp_md *ctx, const struct nw
 		return NW_SHORT_DECLINED;
 	struct nw_passage passage = {.flow_hash = nw_flow_hash(&packet.tuple, plain->config->hash_seed)};
 	struct nw_entry_view entry = {};
-	const enum nw_read read = nw_find_in_place(plain, passage.flow_hash, ctx->rx_queue_index, &entry);
+	const enum nw_read read = nw_find_with_tags(plain, passage.flow_hash, ctx->rx_queue_index, &entry);
 	enum nw_verdict verdict = NW_VERDICT_forwarded_in_xdp;
 	int action = XDP_DROP;
 	if (read == NW_READ_stable) {

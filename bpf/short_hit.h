@@ -70,6 +70,7 @@ NW_STEP int nw_forward_in_place(const struct nw_plain *plain, struct nw_packet *
 	if (nw_rarely(!hop))
 		return NW_SHORT_DECLINED;
 	packet->ip_bytes = nw_wire_bytes(packet, plain->segment_bytes); // Only the MTU check remains.
+	packet->tcp_flags &= NW_SEEN_ACK; // The compiler then omits the other cases of nw_stamp.
 	const __u64 external = line->external;
 	if (plain->is_ipv6 || external == NW_NOT_TRANSLATED)
 		return nw_rewrite_in_place(packet, entry, hop, (struct nw_translation){});

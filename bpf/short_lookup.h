@@ -70,23 +70,30 @@ NW_STEP enum nw_read nw_view_entry(const struct nw_plain *plain, __u32 slot, str
 }
 
 // Searches the entries next to the hash. Returns NW_READ_unused if the search ends at an unused one.
-NW_STEP enum nw_read nw_find_in_place(const struct nw_plain *plain, __u32 hash, __u64 queue,
-				      struct nw_entry_view *entry)
+NW_STEP enum nw_read nw_find_in_place(const struct nw_plain *plain, __u32 hash, struct nw_entry_view *entry)
+{
+#pragma nounroll
+	for (__u32 i = 0; i < NW_NEAR_ENTRIES; i++) {
+		const enum nw_read read = nw_view_entry(plain, hash + i, entry);
+		if (read != NW_READ_other)
+			return read;
+	}
+	return NW_READ_other;
+}
+
+// Does the same, but reads the tags first if the receive queue has recently had a miss.
+NW_STEP enum nw_read nw_find_with_tags(const struct nw_plain *plain, __u32 hash, __u64 queue,
+				       struct nw_entry_view *entry)
 {
 	__u32 *hits_left = &nw_tag_use[queue % NW_QUEUE_LIMIT].hits_left;
-	if (!NW_IS_TC && *hits_left) {
+	if (*hits_left) {
 		const bool is_miss = nw_is_ruled_out(hash, plain->config);
 		*hits_left = is_miss ? NW_TAGGED_HITS : *hits_left - 1;
 		if (is_miss)
 			return NW_READ_unused;
 	}
-#pragma nounroll
-	for (__u32 i = 0; i < NW_NEAR_ENTRIES; i++) {
-		const enum nw_read read = nw_view_entry(plain, hash + i, entry);
-		if (!NW_IS_TC && read == NW_READ_unused)
-			*hits_left = NW_TAGGED_HITS;
-		if (read != NW_READ_other)
-			return read;
-	}
-	return NW_READ_other;
+	const enum nw_read read = nw_find_in_place(plain, hash, entry);
+	if (read == NW_READ_unused)
+		*hits_left = NW_TAGGED_HITS;
+	return read;
 }
