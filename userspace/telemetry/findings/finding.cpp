@@ -2,10 +2,9 @@
 #include "telemetry/findings/finding.h"
 
 #include "base/text.h"
+#include "path/packet.h"
 
 #include <boost/json.hpp>
-
-#include <netinet/in.h>
 
 #include <algorithm>
 
@@ -149,7 +148,7 @@ std::string dedup_key(const Finding &finding)
 			    folded_or(finding.fqdn, ""));
 	if (finding.type == "tls_deny") // Each reason needs its own remedy, so none may hide another.
 		return text("tls:", owner, folded_or(finding.sni, ""), ':', address, ':', port,
-			    finding.proto == IPPROTO_UDP ? "/udp" : "",
+			    finding.proto == NW_PROTOCOL_UDP ? "/udp" : "",
 			    finding.reason.empty() || finding.reason == "policy" ? "" : ':' + finding.reason);
 	if (finding.type == "icmp_deny")
 		return text("icmp:", owner, address, ':', finding.icmp_type.value_or(255), ':',

@@ -47,7 +47,7 @@ struct Finding {
 	std::vector<std::string> sample_requests = {};  // such as "GET /a"; see finding.h
 };
 
-// What makes two denials one finding: bytes of spec/http-api §5.8, which the web UI computes too.
+// Denials with the same key are one finding. API clients see the key in `audit_links`.
 [[nodiscard]] std::string dedup_key(const Finding &finding);
 
 struct FindingQuery {

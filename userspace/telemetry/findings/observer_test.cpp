@@ -208,7 +208,7 @@ TEST_CASE("samples name sources, at most eight, and count nothing beside what XD
 	CHECK(found[0].sample_src_ips.size() == 8);
 }
 
-TEST_CASE("the key of a finding is the one that the web UI computes")
+TEST_CASE("the key of a finding keeps its released form")
 {
 	const std::string p = "11111111-2222-4333-8444-555555555555";
 	Finding finding{};
