@@ -15,11 +15,11 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 import chart  # noqa: E402
 from commands import ROOT, inside, run, shell  # noqa: E402
+from modes import masquerade  # noqa: E402
 
 FOLDER = Path("/run/neuwerk-bench-connections")
 SERVER = "198.51.100.10"
 POLICY = "default_policy: allow\nsource_groups: []\n"
-MASQUERADE = """table ip nw { chain out { type nat hook postrouting priority 100; oifname "outside" masquerade; }; }"""
 
 
 class Way:
@@ -40,7 +40,7 @@ class Way:
             shell(f"nw_appliance_configure {self.folder} two-arm; nw_appliance_start {self.folder} {router} {binaries}")
         else:
             run(*inside(router, "sysctl", "-qw", "net.ipv4.ip_forward=1"))
-            run(*inside(router, "nft", "-f", "-"), input=MASQUERADE)
+            run(*inside(router, "nft", "-f", "-"), input=masquerade())
         for source in self.sources:  # resolves the neighbours
             run(*inside(f"{self.prefix}-client", "ping", "-c", "3", "-i", "0.2", "-W", "1", "-I", source, SERVER))
 

@@ -5,6 +5,7 @@ import socket
 import ssl
 import subprocess
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -19,15 +20,12 @@ HTTPS_PORT, DOWNLOAD_PORT, PLAIN_PORT = 443, 5201, 5202
 POLICY = policy_of(rule("site", "allow", hosts=[NAME], proto="tcp", dst_ports=[HTTPS_PORT, DOWNLOAD_PORT]),
                    rule("address", "allow", dst_cidrs=[f"{FAR}/32"], dst_ports=[PLAIN_PORT]))
 CLIENT_COUNT, DATAGRAMS_IN_FLIGHT, SMALL_PAYLOAD = 8, 32, bytes(18)
+REPORT_DELAY_S = 0.25  # A flow is reported within this time.
 # These make the ClientHello take two segments, as a post-quantum key share does.
 PROTOCOLS = ["http/1.1", *["x" * 200] * 7]
 NGINX = """daemon off; master_process off; pid {folder}/nginx.pid; events {{}}
 http {{ access_log off; server {{ listen {port} ssl; ssl_protocols TLSv1.3; ssl_session_tickets off;
 ssl_certificate {certificate.path}; ssl_certificate_key {certificate.key}; return 200; }} }}"""
-
-
-def masquerade(outside: str) -> str:
-    return f'table ip nw {{ chain out {{ type nat hook postrouting priority 100; oifname "{outside}" masquerade; }}; }}\n'
 
 
 class Loads:
@@ -56,6 +54,11 @@ class Loads:
         except (TimeoutError, ConnectionError):
             return
         sys.exit("bench: the appliance does not check server names")
+
+    def run_until_reported(self, load: str, units: int) -> float:
+        done: float = getattr(self, load)(units)
+        time.sleep(REPORT_DELAY_S)
+        return done
 
     def _request(self, name: str, timeout_s: float = 60) -> None:
         with self._client.connect((FAR, HTTPS_PORT)) as plain:

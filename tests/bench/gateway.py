@@ -12,8 +12,8 @@ sys.dont_write_bytecode = True
 import chart  # noqa: E402
 from commands import ROOT, run  # noqa: E402
 from labs import DEVICE_CORE, GENERATOR_CORE, napi_threads  # noqa: E402
+from modes import masquerade  # noqa: E402
 
-REPORT_DELAY_S = 0.25  # The last flows of a sample are reported within this time.
 IDLE_S = 15  # The history is written once in this time.
 # Title, method of Loads, units of a sample, and the goal for the peer's CPU time divided by ours.
 CPU_ROWS = (("One MB of a download", "download", 1000, 1.05), ("An HTTPS connection under hosts", "https", 500, 0.8),
@@ -43,7 +43,7 @@ class Gateway:
             print("modes:", node.modes())
         else:
             node.gate.run("sysctl", "-qw", "net.ipv4.ip_forward=1", check=True)
-            node.gate.run("nft", "-f", "-", input=everyday_loads.masquerade("outside"), check=True)
+            node.gate.run("nft", "-f", "-", input=masquerade(), check=True)
         self.processes = run("ip", "netns", "pids", node.gate.namespace).split()
         for process in self.processes:
             run("taskset", "-apc", DEVICE_CORE, process, check=False)  # A thread may just have ended.
@@ -69,8 +69,7 @@ class Gateway:
 
     def cost_us(self, load: str, units: int) -> float:
         start = self.cpu_s()
-        done: float = getattr(self.loads, load)(units)
-        time.sleep(REPORT_DELAY_S)
+        done = self.loads.run_until_reported(load, units)
         return (self.cpu_s() - start) * 1e6 / done
 
     def idle_percent(self) -> float:

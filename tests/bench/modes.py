@@ -17,6 +17,10 @@ source_groups:
 """
 
 
+def masquerade(outside: str = "outside") -> str:
+    return f'table ip nw {{ chain out {{ type nat hook postrouting priority 100; oifname "{outside}" masquerade; }}; }}\n'
+
+
 @dataclass
 class Mode:
     name: str
@@ -32,8 +36,7 @@ class Mode:
 
 
 FORWARDING = Mode("kernel forwarding", "kernel")
-MASQUERADE = Mode("nft masquerade", "kernel", ruleset="""
-    table ip nw { chain out { type nat hook postrouting priority 100; oifname "outside" masquerade; }; }""")
+MASQUERADE = Mode("nft masquerade", "kernel", ruleset=masquerade())
 OUR_NAT = Mode("neuwerk established NAT", "neuwerk")
 RAW_DROP = Mode("nft raw drop", "kernel", DENIED, ruleset=f"""
     table ip nw {{ {DENIED_SET}

@@ -15,6 +15,8 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
+from modes import masquerade
+
 sys.dont_write_bytecode = True
 ROOT = Path(__file__).resolve().parent.parent.parent
 
@@ -22,7 +24,6 @@ Reader = Callable[[str], str]  # extracts the relevant part of a tool's output
 
 BEYOND, BEYOND_ROUTER = "192.0.2.2", "192.0.2.1"
 CLIENTS = [f"10.0.0.{number}" for number in range(2, 7)]
-MASQUERADE = 'table ip nw { chain out { type nat hook postrouting priority 100; oifname "outside" masquerade; }; }'
 PAGES = """daemon off; pid {pid}; events {{ worker_connections 1024; }}
 http {{ access_log off; server {{ listen 80 backlog=1024; location / {{ return 200 ok; }} }} }}"""
 FILE = bytes(range(256)) * 8192
@@ -158,7 +159,7 @@ def main() -> int:
         theirs = "nw-e2e-tools-masquerade"
         hold.callback(shell, f"nw_topology_down {theirs}")
         shell(f"nw_topology_up {theirs} two-arm; nw_in {theirs}-appliance sysctl -qw net.ipv4.ip_forward=1 "
-              f"net.ipv4.icmp_ratelimit=0; nw_in {theirs}-appliance nft '{MASQUERADE}'")
+              f"net.ipv4.icmp_ratelimit=0; nw_in {theirs}-appliance nft '{masquerade()}'")
         ways = [Way("neuwerk", ours.prefix, ours.directory, hold), Way("masquerade", theirs, ours.directory, hold)]
         return 1 if compare(ways, arguments.count) else 0
 
