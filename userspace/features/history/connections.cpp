@@ -3,9 +3,9 @@
 
 namespace neuwerk::daemon {
 
-void ConnectionHistory::on_start(const Key &key, history::Record record)
+void ConnectionHistory::on_start(const Key &key, const history::Record &record)
 {
-	auto entry = aggregator_.add(std::move(record));
+	auto entry = aggregator_.add(record);
 	const std::scoped_lock lock(mutex_);
 	starts_.put(key, std::move(entry));
 	long_flows_.erase(key);
@@ -30,7 +30,7 @@ void ConnectionHistory::add_new_bytes(const Reading &flow, const Describe &descr
 	history::Record record = describe();
 	record.position.time_ms = flow.last_packet_ms;
 	record.amounts = {0, now.bytes_out - before.bytes_out, now.bytes_in - before.bytes_in};
-	aggregator_.add(std::move(record));
+	aggregator_.add(record);
 }
 
 void ConnectionHistory::on_end(const Reading &flow, const Describe &describe)

@@ -30,7 +30,7 @@ public:
 	{
 	}
 
-	void on_start(const Key &key, history::Record record);
+	void on_start(const Key &key, const history::Record &record);
 	void on_end(const Reading &flow, const Describe &describe);
 	void on_open(const Reading &flow, const Describe &describe);
 	void end_scan(); // after a complete one

@@ -107,9 +107,10 @@ history::Record HistoryRecorder::record_of(const dataplane::TrafficEvent &event,
 	if (is_inbound || !record.hostname.empty())
 		return record;
 	std::unique_lock lock(answers_mutex_);
-	const auto asked = answers_.find({packet.source, packet.destination});
+	record.hostname = answers_.find(packet.source, packet.destination);
 	lock.unlock();
-	record.hostname = asked ? *asked : dns_.name_of(packet.destination);
+	if (record.hostname.empty())
+		record.hostname = dns_.name_of(packet.destination);
 	return record;
 }
 
@@ -173,7 +174,7 @@ void HistoryRecorder::on_denial_round(std::uint64_t overflow_packets)
 	for (const auto &[denial, packets] : merged.aggregates) {
 		history::Record record = denial_of(named(dataplane::event_of(denial), unix_ms()));
 		record.amounts.count = static_cast<std::int64_t>(packets);
-		aggregator_.add(std::move(record));
+		aggregator_.add(record);
 	}
 	if (merged.overflow_packets > 0)
 		aggregator_.add({.position = {unix_ms()},
@@ -185,19 +186,21 @@ void HistoryRecorder::on_denial_round(std::uint64_t overflow_packets)
 void HistoryRecorder::on_query(const telemetry::AnsweredQuery &query)
 {
 	const Verdict passed = query.is_audited ? Verdict::audited : Verdict::allowed;
-	aggregator_.add({.position = {unix_ms()},
-			 .client = query.client,
-			 .kind = Kind::dns,
-			 .verdict = query.is_allowed ? passed : Verdict::denied,
-			 .hostname = std::string(query.name.empty() ? "." : query.name),
-			 .group = std::string(query.group),
-			 .rule = std::string(query.rule),
-			 .detail = query_type_name(query.type) + ' ' + names::rcode_name(query.rcode),
-			 .workload = status_.named_sets().selectors().workload_of(query.client)});
+	std::string workload = status_.named_sets().selectors().workload_of(query.client);
 	const std::scoped_lock lock(answers_mutex_);
+	query_.position = {unix_ms()};
+	query_.client = query.client;
+	query_.verdict = query.is_allowed ? passed : Verdict::denied;
+	query_.hostname = query.name.empty() ? "." : query.name;
+	query_.group = query.group;
+	query_.rule = query.rule;
+	query_.workload = std::move(workload);
+	if (const std::pair<int, int> now{query.type, query.rcode};
+	    std::exchange(type_and_rcode_, now) != now)
+		query_.detail = query_type_name(query.type) + ' ' + names::rcode_name(query.rcode);
+	aggregator_.add(query_);
 	for (const Address &address : query.addresses)
-		answers_.put({query.client, address},
-			     std::string(query.origin.empty() ? query.name : query.origin));
+		answers_.put(query.client, address, query.origin.empty() ? query.name : query.origin);
 }
 
 // A query string can hold secrets, so it is left out.
@@ -219,7 +222,7 @@ void HistoryRecorder::on_request(const telemetry::ProxiedRequest &ended)
 	record.detail = request.method() + ' ' + request.path() + ": " + std::to_string(request.status());
 	record.amounts = {1, static_cast<std::int64_t>(request.bytes_out()),
 			  static_cast<std::int64_t>(request.bytes_in())};
-	aggregator_.add(std::move(record));
+	aggregator_.add(record);
 }
 
 void HistoryRecorder::scan_flows_if_due()

@@ -1,6 +1,7 @@
 // Turns the events of the feed, and the open flows, into records.
 #pragma once
 
+#include "features/history/answered_names.h"
 #include "features/history/connections.h"
 #include "features/history/flow_budget.h"
 #include "features/logs/records/denial_merger.h"
@@ -17,7 +18,6 @@ public:
 	void scan_flows_if_due();
 
 private:
-	static constexpr std::size_t answer_limit_count = 32'768;
 	// A large flow table is scanned less often.
 	static constexpr Duration scan_pause_min = std::chrono::minutes(1),
 				  scan_pause_per_flow = std::chrono::milliseconds(5);
@@ -43,9 +43,12 @@ private:
 	FlowBudget budget_;
 	logs::DenialMerger denials_;
 	Instant scan_due_;
-	std::mutex answers_mutex_;
+	std::mutex answers_mutex_; // for the next three members
 	// Many names share an address, so a connection gets the one that its own client asked for.
-	RecentMap<std::pair<Address, Address>, std::string> answers_{answer_limit_count};
+	AnsweredNames answers_;
+	history::Record query_{
+		.kind = history::Kind::dns};         // It is reused, so that a query allocates nothing.
+	std::pair<int, int> type_and_rcode_{-1, -1}; // of query_.detail
 	telemetry::Subscriptions subscriptions_;
 };
 

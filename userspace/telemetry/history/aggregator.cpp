@@ -11,61 +11,69 @@ namespace neuwerk::history {
 std::int64_t Aggregator::id_of(const Record &record) const
 {
 	constexpr std::uint64_t multiplier = 0x9e3779b97f4a7c15;
-	const auto bytes_of = [](const auto &array) {
-		return std::string_view(reinterpret_cast<const char *>(array.data()), sizeof array);
-	};
-	const std::array<std::int64_t, 7> numbers{record.position.time_ms / minute_ms,
-						  static_cast<int>(record.kind),
-						  static_cast<int>(record.verdict),
-						  record.is_inbound,
-						  record.is_aggregate,
-						  record.protocol,
-						  record.port};
+	const auto client = std::bit_cast<std::array<std::int64_t, 2>>(record.client.bytes());
+	const auto address = std::bit_cast<std::array<std::int64_t, 2>>(record.address.bytes());
+	const std::array<std::int64_t, 11> numbers{record.position.time_ms / minute_ms,
+						   static_cast<int>(record.kind),
+						   static_cast<int>(record.verdict),
+						   record.is_inbound,
+						   record.is_aggregate,
+						   record.protocol,
+						   record.port,
+						   client[0],
+						   client[1],
+						   address[0],
+						   address[1]};
 	std::uint64_t hash = seed_;
 	for (const std::string_view part : std::initializer_list<std::string_view>{
-		     bytes_of(numbers), bytes_of(record.client.bytes()), bytes_of(record.address.bytes()),
-		     record.hostname, record.group, record.rule, record.detail})
-		hash = (std::rotl(hash, 32) ^ std::hash<std::string_view>()(part)) * multiplier;
+		     {reinterpret_cast<const char *>(numbers.data()), sizeof numbers},
+		     record.hostname,
+		     record.group,
+		     record.rule,
+		     record.detail})
+		hash = (std::rotl(hash, 32) ^ (part.empty() ? 0 : std::hash<std::string_view>()(part))) *
+		       multiplier;
 	return static_cast<std::int64_t>(hash >> 12);
 }
 
-void Aggregator::apply_limits(Record &record)
+Aggregator::Handle Aggregator::create(Record record, std::int64_t id)
+{
+	if (entries_.size() >= pending_limit_count) {
+		lost_count_++;
+		return nullptr;
+	}
+	for (std::string *text :
+	     {&record.hostname, &record.group, &record.rule, &record.detail, &record.workload})
+		*text = printable(printable(*text).substr(0, text_limit_bytes));
+	record.position.id = id;
+	record.amounts = {};
+	return entries_[id] = std::make_shared<Entry>(Entry{std::move(record)});
+}
+
+// Returns a new entry, or the one that sums the events beyond a limit.
+Aggregator::Handle Aggregator::entry_within_limits(const Record &record, std::int64_t id)
 {
 	const bool is_full = entries_.size() >= record_limit_count;
 	const bool has_share = !is_full || known_.contains(record.client);
 	if (has_share && shares_[{record.client, record.kind, record.verdict, record.is_inbound}]++ <
 				 (is_full ? reserve_count : client_limit_count_))
-		return;
-	record = {record.position,   has_share ? record.client : Address(),
-		  record.kind,       record.verdict,
-		  record.is_inbound, true};
-	record.position.id = id_of(record);
+		return create(record, id);
+	const Record sum{record.position,   has_share ? record.client : Address(),
+			 record.kind,       record.verdict,
+			 record.is_inbound, true};
+	const auto found = entries_.find(id_of(sum));
+	return found != entries_.end() ? found->second : create(sum, id_of(sum));
 }
 
-Aggregator::Handle Aggregator::add(Record record)
+Aggregator::Handle Aggregator::add(const Record &record)
 {
-	const Amounts amounts = record.amounts;
-	record.position.id = id_of(record);
+	const std::int64_t id = id_of(record);
 	const std::scoped_lock lock(mutex_);
-	auto found = entries_.find(record.position.id);
-	if (found == entries_.end()) {
-		apply_limits(record);
-		found = entries_.find(record.position.id);
-	}
-	if (found == entries_.end()) {
-		if (entries_.size() >= pending_limit_count) {
-			lost_count_++;
-			return nullptr;
-		}
-		for (std::string *text :
-		     {&record.hostname, &record.group, &record.rule, &record.detail, &record.workload})
-			*text = printable(printable(*text).substr(0, text_limit_bytes));
-		record.amounts = {};
-		const std::int64_t id = record.position.id;
-		found = entries_.emplace(id, std::make_shared<Entry>(Entry{std::move(record)})).first;
-	}
-	count(found->second, amounts);
-	return found->second;
+	const auto found = entries_.find(id);
+	Handle entry = found != entries_.end() ? found->second : entry_within_limits(record, id);
+	if (entry)
+		count(entry, record.amounts);
+	return entry;
 }
 
 void Aggregator::add_to(const Handle &entry, const Amounts &more)

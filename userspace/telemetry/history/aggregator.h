@@ -3,11 +3,12 @@
 
 #include "telemetry/history/record.h"
 
+#include <boost/unordered/unordered_flat_map.hpp>
+
 #include <map>
 #include <memory>
 #include <mutex>
 #include <set>
-#include <unordered_map>
 #include <vector>
 
 namespace neuwerk::history {
@@ -34,7 +35,7 @@ public:
 	{
 	}
 
-	Handle add(Record record);
+	Handle add(const Record &record);
 	void add_to(const Handle &entry, const Amounts &more);
 	[[nodiscard]] std::vector<Record> take();
 	void start_minute(const std::vector<Address> &known);
@@ -42,13 +43,14 @@ public:
 
 private:
 	[[nodiscard]] std::int64_t id_of(const Record &record) const;
-	void apply_limits(Record &record);
+	[[nodiscard]] Handle entry_within_limits(const Record &record, std::int64_t id);
+	[[nodiscard]] Handle create(Record record, std::int64_t id);
 	void count(const Handle &entry, const Amounts &more);
 
 	const std::size_t client_limit_count_;
 	const std::uint64_t seed_;
 	mutable std::mutex mutex_;
-	std::unordered_map<std::int64_t, Handle> entries_;
+	boost::unordered_flat_map<std::int64_t, Handle> entries_;
 	std::map<std::tuple<Address, Kind, Verdict, bool>, std::size_t> shares_;
 	std::set<Address> known_;
 	std::vector<Handle> pending_;

@@ -1,0 +1,61 @@
+// Remembers the name for which a client last received an address.
+#pragma once
+
+#include "base/ip.h"
+
+#include <boost/container_hash/hash.hpp>
+#include <boost/unordered/unordered_flat_map.hpp>
+
+#include <bit>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace neuwerk::daemon {
+
+// It has two generations like RecentMap, but reuses their memory. Freeing a generation would delay the DNS
+// proxy.
+class AnsweredNames {
+public:
+	static constexpr std::size_t limit_count = 32'768;
+
+	void put(const Address &client, const Address &address, std::string_view name)
+	{
+		if (2 * new_.positions.size() >= limit_count) {
+			std::swap(new_, old_);
+			new_.positions.clear();
+		}
+		const std::size_t position =
+			new_.positions.try_emplace(key_of(client, address), new_.positions.size())
+				.first->second;
+		if (position == new_.names.size())
+			new_.names.emplace_back();
+		new_.names[position] = name;
+	}
+
+	// Returns an empty name if none is known.
+	[[nodiscard]] std::string find(const Address &client, const Address &address) const
+	{
+		for (const Generation *each : {&new_, &old_})
+			if (const auto found = each->positions.find(key_of(client, address));
+			    found != each->positions.end())
+				return each->names[found->second];
+		return {};
+	}
+
+private:
+	using Key = std::array<std::uint64_t, 4>;
+	struct Generation {
+		boost::unordered_flat_map<Key, std::size_t> positions;
+		std::vector<std::string> names;
+	};
+
+	[[nodiscard]] static Key key_of(const Address &client, const Address &address)
+	{
+		return std::bit_cast<Key>(std::array{client.bytes(), address.bytes()});
+	}
+
+	Generation new_, old_;
+};
+
+} // namespace neuwerk::daemon
