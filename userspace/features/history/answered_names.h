@@ -9,6 +9,7 @@
 #include <bit>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace neuwerk::daemon {
@@ -25,12 +26,14 @@ public:
 			std::swap(new_, old_);
 			new_.positions.clear();
 		}
-		const std::size_t position =
-			new_.positions.try_emplace(key_of(client, address), new_.positions.size())
-				.first->second;
-		if (position == new_.names.size())
+		const std::size_t hash = std::hash<std::string_view>()(name);
+		const auto [entry, is_new] =
+			new_.positions.try_emplace(key_of(client, address), Position{new_.positions.size()});
+		if (std::exchange(entry->second.name_hash, hash) == hash && !is_new)
+			return;
+		if (entry->second.index == new_.names.size())
 			new_.names.emplace_back();
-		new_.names[position] = name;
+		new_.names[entry->second.index] = name;
 	}
 
 	// Returns an empty name if none is known.
@@ -39,14 +42,18 @@ public:
 		for (const Generation *each : {&new_, &old_})
 			if (const auto found = each->positions.find(key_of(client, address));
 			    found != each->positions.end())
-				return each->names[found->second];
+				return each->names[found->second.index];
 		return {};
 	}
 
 private:
 	using Key = std::array<std::uint64_t, 4>;
+	struct Position {
+		std::size_t index;         // in `names`
+		std::size_t name_hash = 0; // It spares a repeated answer two cache misses.
+	};
 	struct Generation {
-		boost::unordered_flat_map<Key, std::size_t> positions;
+		boost::unordered_flat_map<Key, Position> positions;
 		std::vector<std::string> names;
 	};
 

@@ -11,28 +11,20 @@ namespace neuwerk::history {
 std::int64_t Aggregator::id_of(const Record &record) const
 {
 	constexpr std::uint64_t multiplier = 0x9e3779b97f4a7c15;
-	const auto client = std::bit_cast<std::array<std::int64_t, 2>>(record.client.bytes());
-	const auto address = std::bit_cast<std::array<std::int64_t, 2>>(record.address.bytes());
-	const std::array<std::int64_t, 11> numbers{record.position.time_ms / minute_ms,
-						   static_cast<int>(record.kind),
-						   static_cast<int>(record.verdict),
-						   record.is_inbound,
-						   record.is_aggregate,
-						   record.protocol,
-						   record.port,
-						   client[0],
-						   client[1],
-						   address[0],
-						   address[1]};
 	std::uint64_t hash = seed_;
+	const auto mix = [&](std::uint64_t word) { hash = (std::rotl(hash, 32) ^ word) * multiplier; };
+	mix(record.position.time_ms / minute_ms);
+	mix(std::uint64_t{record.port} << 32 | static_cast<unsigned>(record.kind) << 24 |
+	    static_cast<unsigned>(record.verdict) << 16 | unsigned{record.protocol} << 8 |
+	    (record.is_inbound ? 2U : 0U) | (record.is_aggregate ? 1U : 0U));
+	const std::array addresses{record.client.bytes(), record.address.bytes()};
 	for (const std::string_view part : std::initializer_list<std::string_view>{
-		     {reinterpret_cast<const char *>(numbers.data()), sizeof numbers},
+		     {reinterpret_cast<const char *>(addresses.data()), sizeof addresses},
 		     record.hostname,
 		     record.group,
 		     record.rule,
 		     record.detail})
-		hash = (std::rotl(hash, 32) ^ (part.empty() ? 0 : std::hash<std::string_view>()(part))) *
-		       multiplier;
+		mix(std::hash<std::string_view>()(part));
 	return static_cast<std::int64_t>(hash >> 12);
 }
 
@@ -55,14 +47,16 @@ Aggregator::Handle Aggregator::entry_within_limits(const Record &record, std::in
 {
 	const bool is_full = entries_.size() >= record_limit_count;
 	const bool has_share = !is_full || known_.contains(record.client);
-	if (has_share && shares_[{record.client, record.kind, record.verdict, record.is_inbound}]++ <
-				 (is_full ? reserve_count : client_limit_count_))
+	const Address client = has_share ? record.client : Address();
+	Share &share = shares_[{client, record.kind, record.verdict, record.is_inbound}];
+	if (has_share && share.count++ < (is_full ? reserve_count : client_limit_count_))
 		return create(record, id);
-	const Record sum{record.position,   has_share ? record.client : Address(),
-			 record.kind,       record.verdict,
-			 record.is_inbound, true};
+	if (share.sum &&
+	    share.sum->record.position.time_ms / minute_ms == record.position.time_ms / minute_ms)
+		return share.sum;
+	const Record sum{record.position, client, record.kind, record.verdict, record.is_inbound, true};
 	const auto found = entries_.find(id_of(sum));
-	return found != entries_.end() ? found->second : create(sum, id_of(sum));
+	return share.sum = found != entries_.end() ? found->second : create(sum, id_of(sum));
 }
 
 Aggregator::Handle Aggregator::add(const Record &record)

@@ -42,6 +42,11 @@ public:
 	[[nodiscard]] std::uint64_t lost_count() const;
 
 private:
+	struct Share {
+		std::size_t count = 0;
+		Handle sum; // of the events beyond the limit
+	};
+
 	[[nodiscard]] std::int64_t id_of(const Record &record) const;
 	[[nodiscard]] Handle entry_within_limits(const Record &record, std::int64_t id);
 	[[nodiscard]] Handle create(Record record, std::int64_t id);
@@ -51,7 +56,7 @@ private:
 	const std::uint64_t seed_;
 	mutable std::mutex mutex_;
 	boost::unordered_flat_map<std::int64_t, Handle> entries_;
-	std::map<std::tuple<Address, Kind, Verdict, bool>, std::size_t> shares_;
+	std::map<std::tuple<Address, Kind, Verdict, bool>, Share> shares_;
 	std::set<Address> known_;
 	std::vector<Handle> pending_;
 	std::uint64_t lost_count_ = 0;

@@ -19,12 +19,17 @@ Cache::Found Cache::find(std::string_view key, Instant now)
 	if (found == by_key_.end())
 		return {};
 	const auto entry = found->second;
+	// The cache misses for the parts of the reply then overlap.
+	__builtin_prefetch(entry->answer.message.data());
+	__builtin_prefetch(entry->answer.ttl_offsets.data());
+	__builtin_prefetch(entry->answer.addresses.data());
+	__builtin_prefetch(&entry->answer.aliases);
 	const auto age_s = (now - entry->since) / std::chrono::seconds(1);
 	if (age_s >= entry->answer.lifetime_s + stale_s_) {
 		erase(entry);
 		return {};
 	}
-	entries_.splice(entries_.begin(), entries_, entry);
+		entries_.splice(entries_.begin(), entries_, entry);
 	return {&entry->answer, static_cast<std::uint32_t>(age_s), age_s >= entry->answer.lifetime_s,
 		&entry->receipt};
 }
@@ -35,7 +40,7 @@ void Cache::put(const std::string &key, Answer answer, Instant now)
 		erase(found->second);
 	if (answer.lifetime_s == 0 || limit_bytes_ == 0)
 		return;
-	const Entry &entry = entries_.emplace_front(Entry{key, std::move(answer), now});
+	const Entry &entry = entries_.emplace_front(Entry{key, now, std::move(answer)});
 	by_key_.emplace(entry.key, entries_.begin());
 	bytes_ += entry.bytes();
 	while (bytes_ > limit_bytes_)

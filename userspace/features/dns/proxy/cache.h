@@ -35,8 +35,8 @@ public:
 private:
 	struct Entry {
 		std::string key;
-		Answer answer;
 		Instant since;
+		Answer answer;
 		Grants::Receipt receipt{};
 
 		[[nodiscard]] std::size_t bytes() const;

@@ -2,6 +2,7 @@
 #include "features/dns/proxy/message.h"
 
 #include <algorithm>
+#include <span>
 
 namespace neuwerk::names {
 
@@ -23,25 +24,39 @@ Rcode read_edns(std::string_view record, Query &query)
 	return record[6] == 0 ? Rcode::ok : Rcode::badvers;
 }
 
+bool needs_escape(char each)
+{
+	return each <= ' ' || each > '~' || each == '.' || each == '\\';
+}
+
+// Copies the name in one piece. Returns false if it needs an escape.
+bool spell_plain(std::string_view question, std::string &name)
+{
+	name = question.substr(1);
+	std::size_t at = 0;
+	for (std::size_t length = 0; question[at] != 0; at += length + 1) {
+		length = static_cast<std::uint8_t>(question[at]);
+		if (std::ranges::any_of(question.substr(at + 1, length), needs_escape))
+			return false;
+		name[at + length] = '.';
+	}
+	name.erase(at == 0 ? 0 : at - 1);
+	return true;
+}
+
 } // namespace
 
 void spell(std::string_view question, std::string &name)
 {
-	const auto is_plain = [](char each) {
-		return each > ' ' && each <= '~' && each != '.' && each != '\\';
-	};
+	if (spell_plain(question, name))
+		return;
 	name.clear();
 	for (std::size_t at = 0, length = 0; question[at] != 0; at += length + 1) {
 		length = static_cast<std::uint8_t>(question[at]);
 		if (at != 0)
 			name += '.';
-		const std::string_view label = question.substr(at + 1, length);
-		if (std::ranges::all_of(label, is_plain)) {
-			name += label;
-			continue;
-		}
-		for (const char each : label)
-			if (const auto byte = static_cast<std::uint8_t>(each); is_plain(each))
+		for (const char each : question.substr(at + 1, length))
+			if (const auto byte = static_cast<std::uint8_t>(each); !needs_escape(each))
 				name += each;
 			else
 				name += {'\\', static_cast<char>('0' + byte / 100),
@@ -87,9 +102,9 @@ std::string_view question_of(std::string_view message)
 // No length of a label is as large as 'A'.
 void fold(std::string &question)
 {
-	for (std::size_t at = 0; at + type_and_class_bytes < question.size(); at++)
-		if (question[at] >= 'A' && question[at] <= 'Z')
-			question[at] = static_cast<char>(question[at] - 'A' + 'a');
+	const std::size_t name_bytes = question.size() - std::min(question.size(), type_and_class_bytes);
+	for (char &each : std::span(question).first(name_bytes))
+		each = static_cast<char>(each >= 'A' && each <= 'Z' ? each - 'A' + 'a' : each);
 }
 
 bool read_query(std::string_view message, Query &query)
