@@ -89,6 +89,19 @@ TEST_CASE_FIXTURE(HistoryNode, "a flood is aggregated with its exact count, and 
 	CHECK(counts[""] == 4400);
 }
 
+TEST_CASE_FIXTURE(HistoryNode, "events beyond the limit are summed in their own minute")
+{
+	for (int number = 0; number < 603; number++)
+		visit(noisy, text(number, ".test"));
+	now_ms += minute_ms; // The store has not begun the next minute yet.
+	visit(noisy, "late.test");
+	std::vector<std::int64_t> sums;
+	for (const Record &record : aggregator.take())
+		if (record.is_aggregate)
+			sums.push_back(record.amounts.count);
+	CHECK(sums == std::vector<std::int64_t>{3, 1});
+}
+
 TEST_CASE_FIXTURE(HistoryNode, "the size limit holds, and a flood displaces no record of another client")
 {
 	for (int number = 0; number < 500; number++)

@@ -29,7 +29,7 @@ Cache::Found Cache::find(std::string_view key, Instant now)
 		erase(entry);
 		return {};
 	}
-		entries_.splice(entries_.begin(), entries_, entry);
+	entries_.splice(entries_.begin(), entries_, entry);
 	return {&entry->answer, static_cast<std::uint32_t>(age_s), age_s >= entry->answer.lifetime_s,
 		&entry->receipt};
 }

@@ -35,6 +35,14 @@ TEST_CASE("labels of 63 bytes and a name of 253 are read; one byte more is not")
 	CHECK(read_of(query(label + "a.example")).fault == Rcode::formerr);
 }
 
+TEST_CASE("the root has an empty name, and only letters of the name change their case")
+{
+	CHECK(read_of(numbers({1, 0, 1, 0, 0, 0}) + '\0' + numbers({2, 1})).name.empty());
+	const Query https = read_of(query("@AZ[.Example", 'A'));
+	CHECK(https.name == "@az[.example");
+	CHECK(number_at(https.key, https.question.size() - 4) == 'A');
+}
+
 TEST_CASE("a dot or a line break within a label cannot pass for another name")
 {
 	CHECK(read_of(numbers({1, 0, 1, 0, 0, 0}) + "\3a.B\2c\n" + '\0' + numbers({1, 1})).name ==
