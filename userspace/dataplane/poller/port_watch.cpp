@@ -6,6 +6,7 @@
 #include "dataplane/receive_queues.h"
 
 #include <pthread.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
@@ -45,7 +46,9 @@ void *watch(void *given)
 	do
 		std::this_thread::sleep_for(period);
 	while (std::ranges::none_of(*ports, has_changed));
-	(void)std::raise(SIGTERM); // An orderly stop sends the events that wait for their batch.
+	// An orderly stop sends the events that wait for their batch. raise() would run the handler on this
+	// thread.
+	kill(getpid(), SIGTERM);
 	return nullptr;
 }
 
