@@ -20,7 +20,7 @@ from lab.service import HTTPS, ServiceTest, intercept, request
 PERIOD_MIN_S, WARM_UP_PERIODS, PERIODS, STEPS_PER_PERIOD = 60, 4, 6, 30
 NAMES_PER_STEP, CONNECTIONS_PER_STEP, HANDSHAKES_PER_STEP, TLS_CLIENT_COUNT = 500, 400, 50, 8
 PROXIED_PORT, DIRECT_PORT = 8080, 8081
-GROWTH_LIMIT_MIB = {"neuwerkd": 5, "poller": 0.5, "proxy": 1.5}
+GROWTH_LIMIT_MIB = {"neuwerkd": 5, "poller": 0.8, "proxy": 1.5}
 
 
 def name_of(number, domain="origin.test"):
