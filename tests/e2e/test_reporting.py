@@ -13,6 +13,7 @@ from lab.hosts import FAR
 
 PORT, FLOW_COUNT, FLOW_PAUSE_S = 7300, 150, 0.01
 DELAY_LIMIT_S = 0.25
+STOP_LIMIT_S = 0.4  # The poller waits 0.5 s for a client that does not answer.
 
 
 class Reporting(LiveTest):
@@ -65,6 +66,23 @@ class Reporting(LiveTest):
                 begun.update([flow])
         eventually(lambda: self.appliance.poller_pid() not in (0, poller), "a new poller runs")
         self.await_starts(begun)
+
+    def time_a_replacement(self):
+        """Returns the seconds from the signal to the old poller until the new one continues."""
+        self.appliance.stop()
+        (self.appliance.directory / "run" / "poller-for").unlink()
+        offset, times = len(self.appliance.log()), []
+        self.appliance.launch()
+        for line in ("it is replaced", "started the poller"):
+            eventually(lambda line=line: line in self.appliance.log()[offset:], line)
+            times.append(time.monotonic())
+        self.appliance.await_ready()
+        return times[1] - times[0]
+
+    def test_4_the_event_stream_does_not_delay_the_replacement_of_the_poller(self):
+        times_s = [self.time_a_replacement() for _ in range(8)]
+        measured(f"the old poller stops in {min(times_s):.2f} to {max(times_s):.2f} s")
+        self.assertLess(sorted(times_s)[-2], STOP_LIMIT_S)  # A busy machine may delay one.
 
 
 if __name__ == "__main__":

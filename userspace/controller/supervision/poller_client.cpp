@@ -73,6 +73,11 @@ struct PollerClient::State {
 		for (Message message; stream->Read(&message);)
 			take(message);
 		grpc::Status status = stream->Finish(); // The poller or this client is stopping.
+		// A poller that stops waits until its GOAWAY is acknowledged, and serves no new flows
+		// meanwhile. gRPC reads the connection only while a thread waits for it.
+		if (status.ok())
+			channel->WaitForStateChange(GRPC_CHANNEL_READY,
+						    std::chrono::system_clock::now() + status_timeout);
 		const std::scoped_lock lock(mutex);
 		watching = nullptr;
 		return status;
