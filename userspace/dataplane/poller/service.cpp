@@ -131,6 +131,8 @@ public:
 			if (request->limit() != 0 && ++sent == request->limit())
 				break;
 		}
+		if (stopping_) // A partial list must not look complete.
+			return {grpc::StatusCode::UNAVAILABLE, "the poller is stopping"};
 		if (judge.is_outdated())
 			return {grpc::StatusCode::ABORTED, "the active policy has changed: try again"};
 		return grpc::Status::OK;

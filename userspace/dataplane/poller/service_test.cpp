@@ -12,6 +12,8 @@
 
 #include <bit>
 #include <filesystem>
+#include <optional>
+#include <thread>
 
 using namespace neuwerk;
 using namespace neuwerk::dataplane;
@@ -60,28 +62,59 @@ Found ask(v1::Dataplane::Stub &stub, const v1::ListFlowsRequest &question)
 	return found;
 }
 
+struct ServedTable {
+	World world{std::bit_ceil(flow_count * 4)};
+	std::string socket =
+		std::filesystem::temp_directory_path() / ("nw-service-" + std::to_string(getpid()));
+	std::optional<Service> service;
+	std::unique_ptr<v1::Dataplane::Stub> stub;
+
+	ServedTable()
+	{
+		fill(world, flow_count - 1);
+		world.start();
+		REQUIRE(world.tracker->status().active_flows == flow_count);
+		auto started =
+			Service::start(socket, {.config = world.config.get(),
+						.tracker = world.tracker.get(),
+						.next_hops = nullptr,
+						.subscribers = nullptr,
+						.sockets = {},
+						.interfaces = {},
+						.memory = {world.config.get(), &world.active, world.nodes,
+							   world.decisions, world.lines, world.hops}});
+		REQUIRE(started);
+		service.emplace(std::move(*started));
+		grpc::ChannelArguments
+			small_window; // The service cannot send the whole list before it is read.
+		small_window.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
+		small_window.SetInt(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, 1024);
+		stub = v1::Dataplane::NewStub(grpc::CreateCustomChannel(
+			"unix:" + socket, grpc::InsecureChannelCredentials(), small_window));
+	}
+};
+
 } // namespace
 
-TEST_CASE("one flow of many is found by its port, its address or its rule, whatever the limit")
+TEST_CASE_FIXTURE(ServedTable, "a list that the poller's stop interrupts ends with an error")
 {
-	World world(std::bit_ceil(flow_count * 4));
-	fill(world, flow_count - 1);
-	world.start();
-	REQUIRE(world.tracker->status().active_flows == flow_count);
-	const std::string socket =
-		std::filesystem::temp_directory_path() / ("nw-door-" + std::to_string(getpid()));
-	auto service = Service::start(socket, {.config = world.config.get(),
-					       .tracker = world.tracker.get(),
-					       .next_hops = nullptr,
-					       .subscribers = nullptr,
-					       .sockets = {},
-					       .interfaces = {},
-					       .memory = {world.config.get(), &world.active, world.nodes,
-							  world.decisions, world.lines, world.hops}});
-	REQUIRE(service);
-	const auto stub = v1::Dataplane::NewStub(
-		grpc::CreateChannel("unix:" + socket, grpc::InsecureChannelCredentials()));
+	grpc::ClientContext context;
+	const auto stream = stub->ListFlows(&context, {});
+	v1::Flow flow;
+	REQUIRE(stream->Read(&flow));
+	const std::jthread stopper([&] { service->stop(); });
+	while (std::filesystem::exists(socket)) // gRPC removes it when the stop begins.
+		std::this_thread::yield();
+	std::uint32_t count = 1;
+	while (stream->Read(&flow))
+		count++;
+	CHECK(count < flow_count);
+	CHECK_FALSE(stream->Finish().ok());
+}
 
+TEST_CASE_FIXTURE(ServedTable,
+		  "one flow of many is found by its port, its address or its rule, whatever the limit")
+{
 	v1::ListFlowsRequest question;
 	question.set_limit(1);
 	CHECK(ask(*stub, question).flows.size() == 1);
@@ -113,5 +146,4 @@ TEST_CASE("one flow of many is found by its port, its address or its rule, whate
 	question.add_states("open");
 	CHECK(ask(*stub, question).status.error_code() == grpc::StatusCode::INVALID_ARGUMENT);
 	service->stop();
-	std::filesystem::remove(socket);
 }
