@@ -22,12 +22,13 @@ from lab import (
     released_fleet,
     released_gateway,
     released_leaderless,
+    released_pair,
     released_runtime,
 )
 
 CLONE_NEWUTS = 0x04000000
 RECORDERS = (offered, released_commands, released_configs, released_data, released_fabric, released_fleet, released_gateway,
-             released_leaderless, released_runtime)
+             released_leaderless, released_pair, released_runtime)
 
 
 def hide_host_name() -> None:

@@ -9,7 +9,7 @@ from .commands import BUILD, ROOT
 from .runner import Batch, Runner
 
 Action = Callable[[Runner], None]
-LAST_RELEASE = "40464886"
+LAST_RELEASE = "9c8df257"
 
 
 def command(*words: str) -> Action:
