@@ -11,9 +11,6 @@
 
 namespace neuwerk::daemon {
 
-namespace {
-
-// Returns the source address that the kernel would choose. It sends no packet.
 std::optional<Address> source_towards(const Endpoint &remote)
 {
 	const boost::asio::ip::udp::endpoint to(boost::asio::ip::make_address(format_address(remote.address)),
@@ -26,8 +23,6 @@ std::optional<Address> source_towards(const Endpoint &remote)
 		return std::nullopt;
 	return address_of(from.data());
 }
-
-} // namespace
 
 std::vector<FabricAddress> Discovery::peers() const
 {
@@ -105,9 +100,12 @@ Result<Endpoint> Discovery::own_endpoint(const Endpoint &bind) const
 		if (const auto address = parse_address(written);
 		    address && address->is_ipv4() == bind.address.is_ipv4() && !address->is_link_local())
 			own.push_back(*address);
-	std::vector<std::optional<Address>> candidates{own_address_};
+	std::vector<std::optional<Address>> candidates;
 	for (const fabric::StreamTarget &seed : seeds())
-		candidates.push_back(source_towards(seed.endpoint));
+		if (const auto source = source_towards(seed.endpoint))
+			candidates.push_back(source);
+	if (candidates.empty() || std::ranges::count(candidates, own_address_) != 0)
+		candidates.insert(candidates.begin(), own_address_);
 	for (const auto &candidate : candidates)
 		if (candidate && std::ranges::count(own, *candidate) != 0)
 			return Endpoint{*candidate, bind.port};

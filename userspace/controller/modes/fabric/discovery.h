@@ -10,6 +10,9 @@
 
 namespace neuwerk::daemon {
 
+// Returns the source address that the kernel would choose. It sends no packet.
+[[nodiscard]] std::optional<Address> source_towards(const Endpoint &remote);
+
 class Discovery {
 public:
 	static constexpr std::size_t seed_limit_count = 256;
@@ -28,7 +31,7 @@ public:
 	// Looks up every name, and returns the first error.
 	[[nodiscard]] Result<> poll();
 	[[nodiscard]] std::vector<fabric::StreamTarget> seeds() const;
-	// Keeps the previous address while it is valid.
+	// Keeps the previous address while it is the source address towards a seed, or no seed has a route.
 	[[nodiscard]] Result<Place> own_place();
 
 private:
