@@ -21,8 +21,8 @@ Result<> merge_node(const Session &session)
 		"this node is no longer separate");
 	if (const auto now = merged.and_then([&] { return session.client().get("/api/v1/cluster/records"); }))
 		if (!now->json["conflicts"].items().empty())
-			session.warn(
-				"the policies differed, and the newest one applies: see `neuwerkctl status`");
+			session.warn("the policies differed, and that of the running cluster stays: see "
+				     "`neuwerkctl status`");
 	return merged;
 }
 

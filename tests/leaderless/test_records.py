@@ -93,6 +93,24 @@ class Policies(KnotTest):
         c.ctl("policy", "apply", "-", "--confirm", "1s", input=json.dumps(allowing(4)))
         eventually(lambda: all(node.ctl("status")["revision"] == 3 and ports_of(node) == [1] for node in nodes), "the rollback")
 
+    def test_a_joining_node_never_replaces_the_policy_but_a_returning_one_does(self) -> None:
+        a, b, spare = nodes = self.knots(3)
+        give_policy_file(a, 1)
+        await_equal([a.up(), b.up()])
+        self.lan.drop(2, "iifname eth0")
+        spare.up().apply(allowing(2))
+        self.lan.drop(2)
+        await_equal(nodes)
+        self.assertEqual([ports_of(node) for node in nodes], [[1]] * 3)
+        await_records_warning(a, "n2 gave up its own policy")
+        self.assertIn("p2", b.ctl_run("policy", "get", "--revision", records_of(a)["conflicts"][0]["revision"]).stdout)
+        self.lan.drop(2, "iifname eth0")
+        for port, node in ((3, a), (4, spare)):
+            node.apply(allowing(port))
+        self.lan.drop(2)
+        await_equal(nodes)
+        self.assertEqual([ports_of(node) for node in nodes], [[4]] * 3)
+
     def test_an_unconfirmed_trial_at_an_isolated_node_does_not_undo_a_policy(self) -> None:
         a, b = nodes = self.cluster(2)
         a.ctl("policy", "apply", "-", "--wait", input=json.dumps(allowing(1)))

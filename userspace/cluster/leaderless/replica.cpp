@@ -5,6 +5,7 @@
 #include "cluster/leaderless/history.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace neuwerk::leaderless {
 
@@ -161,6 +162,17 @@ Result<> Replica::correct_timestamps(const std::string &name)
 			version.stamp_ms = std::max<std::int64_t>(
 				earliest_write_ms,
 				host_.now_ms() - (host_.now() - *since) / std::chrono::milliseconds(1));
+		if (auto stored = reissue(std::move(version)); !stored)
+			return stored;
+	}
+	return {};
+}
+
+Result<> Replica::yield_policy()
+{
+	for (Version &version : Versions(versions_of(policy_name))) {
+		if (std::exchange(version.stamp_ms, 0) == 0 || !known_.contains(version.id))
+			continue;
 		if (auto stored = reissue(std::move(version)); !stored)
 			return stored;
 	}

@@ -18,6 +18,17 @@ public:
 	[[nodiscard]] virtual std::int64_t now_ms() const = 0; // Unix time
 	[[nodiscard]] virtual Id random_id() = 0;
 	virtual void send(Id member, std::string message) = 0; // It may be lost, repeated or reordered.
+
+	// Each status carries this to the other members.
+	[[nodiscard]] virtual std::string introduction() const
+	{
+		return {};
+	}
+	// No version is exchanged with a member unless this returns true for its last introduction.
+	[[nodiscard]] virtual bool admits(Id /*member*/, const std::string & /*introduction*/)
+	{
+		return true;
+	}
 };
 
 struct Commit {
@@ -62,6 +73,8 @@ public:
 	// Gives versions from the future the time at which this node got them. If that is unknown, they
 	// lose to all concurrent writes.
 	[[nodiscard]] Result<> correct_timestamps(const std::string &name);
+	// Makes each revision of the policy lose to every concurrent one. They stay in the history.
+	[[nodiscard]] Result<> yield_policy();
 	[[nodiscard]] Result<> remove_expired();
 
 	[[nodiscard]] const Versions &versions_of(std::string_view name) const;

@@ -43,6 +43,10 @@ private:
 	void finish(Position position, std::set<std::string> held_names);
 	void send_status();
 	void compare();
+	[[nodiscard]] bool is_admitted() const
+	{
+		return theirs_.writer() != 0 && host_.admits(id_, theirs_.introduction());
+	}
 	[[nodiscard]] std::uint64_t stored_sequence() const
 	{
 		return theirs_.stored_writer() == replica_.writer() ? theirs_.stored_sequence() : 0;
@@ -68,6 +72,8 @@ void Replicator::Peer::receive(const wire::Message &message)
 {
 	if (message.has_status())
 		return take_status(message.status());
+	if (!is_admitted())
+		return;
 	if (download_ && download_->awaits(message))
 		return take_reply(*download_, message);
 	wire::Message reply;
@@ -150,6 +156,7 @@ void Replicator::Peer::send_status()
 	status.set_stored_sequence(stored_.second);
 	for (const std::string &name : held_names_)
 		status.add_held_names(name);
+	status.set_introduction(host_.introduction());
 	status.set_fault((error_.empty() ? owner_.fault_ : error_).substr(0, fault_limit_bytes));
 	const bool is_idle = theirs_.digest() == status.digest() && stored_sequence() == status.sequence();
 	status_due_ = host_.now() + (is_idle ? idle_status_period : status_period);
@@ -158,15 +165,18 @@ void Replicator::Peer::send_status()
 
 void Replicator::Peer::tick()
 {
-	if (theirs_.writer() != 0)
+	if (is_admitted())
 		compare();
+	else
+		download_.reset();
+	// The peer answers a request only after it has a status.
+	if (host_.now() >= status_due_ || announced_sequence_ != replica_.sequence())
+		send_status();
 	if (download_ && host_.now() >= request_due_) {
 		request_due_ = host_.now() + retry_;
 		retry_ = std::min(2 * retry_, longest_retry);
 		host_.send(id_, download_->request().SerializeAsString());
 	}
-	if (host_.now() >= status_due_ || announced_sequence_ != replica_.sequence())
-		send_status();
 }
 
 PeerStatus Replicator::Peer::status() const

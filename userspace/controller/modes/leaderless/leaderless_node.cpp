@@ -18,7 +18,7 @@ constexpr Duration first_peer_timeout = 3s, catch_up_timeout = 10s, catch_up_pau
 
 constexpr const char *separate_warning =
 	"this node is separate: it keeps its own policy, accounts and keys; `neuwerkctl cluster merge` joins "
-	"them with those of the other members, and the newest policy then applies everywhere";
+	"them with those of the other members, whose policy then applies here";
 constexpr const char *example_key_warning =
 	"this node is separate: the example key from knot's manual carries no records; configure a random "
 	"key on every node and restart";
@@ -76,7 +76,8 @@ Result<> LeaderlessNode::open()
 	if (has_example_key(context_, cluster_))
 		mode = Mode::example_key;
 	if (!replication_)
-		replication_ = std::make_unique<ReplicationThread>(context_, policy_, cluster_, fabric_);
+		replication_ =
+			std::make_unique<ReplicationThread>(context_, policy_, cluster_, fabric_, role_);
 	Result<> opened;
 	if (mode == Mode::joined)
 		run_blocking(context_.loop, [&] { opened = replication_->join(needs_merge); });

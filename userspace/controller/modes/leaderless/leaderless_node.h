@@ -34,6 +34,12 @@ public:
 	// Fails with conflict on a node that is not configured for a leaderless cluster. Safe from every
 	// thread.
 	[[nodiscard]] Result<RecordsStatus> status() const;
+	// The role decides whose policy stays when the nodes of a pair first meet. Safe from every thread.
+	void set_pair_role(bool is_preferred, bool is_active)
+	{
+		role_.is_preferred = is_preferred;
+		role_.is_active = is_active;
+	}
 
 private:
 	enum class Mode : std::uint8_t { off, example_key, separate, joined };
@@ -47,6 +53,7 @@ private:
 	PolicyComponent &policy_;
 	ClusterNode &cluster_;
 	FabricNode &fabric_;
+	PairRole role_;
 	std::unique_ptr<ReplicationThread> replication_; // set before the mode leaves `off`
 	std::atomic<Mode> mode_ = Mode::off;
 };

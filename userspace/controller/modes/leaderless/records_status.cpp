@@ -72,9 +72,19 @@ std::vector<std::string> RecordsStatus::warnings() const
 	const auto warn = [&](const auto &...parts) { all.push_back(printable(text(parts...))); };
 	std::string losers;
 	for (const leaderless::Conflict &conflict : conflicts)
-		losers += text(losers.empty() ? "" : ", ", conflict.revision, " from ", conflict.node);
-	if (!conflicts.empty())
-		warn("policy conflict: ", conflicts.size() == 1 ? "revision " : "revisions ", losers,
+		if (conflict.has_yielded)
+			warn("policy conflict: ", conflict.node,
+			     " gave up its own policy when it joined. To compare or "
+			     "use it: `neuwerkctl policy get --revision ",
+			     conflict.revision,
+			     " > FILE`, `policy diff FILE` and `policy apply FILE`. Then run `neuwerkctl "
+			     "cluster acknowledge`");
+		else
+			losers +=
+				text(losers.empty() ? "" : ", ", conflict.revision, " from ", conflict.node);
+	if (!losers.empty())
+		warn("policy conflict: ", conflicts.size() - all.size() == 1 ? "revision " : "revisions ",
+		     losers,
 		     " lost to a concurrent write: review `neuwerkctl policy history`, then run "
 		     "`neuwerkctl cluster acknowledge`");
 	for (const RecordsMember &member : members) {

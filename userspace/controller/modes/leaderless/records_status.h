@@ -4,7 +4,14 @@
 #include "cluster/leaderless/replicator.h"
 #include "controller/modes/leaderless/store/versioned_store.h"
 
+#include <atomic>
+
 namespace neuwerk::daemon {
+
+// Both are false outside a failover pair.
+struct PairRole {
+	std::atomic<bool> is_preferred = false, is_active = false;
+};
 
 struct RecordsMember {
 	std::string id, name, endpoint;

@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/text.h"
+#include "cluster/fabric/keys.h"
 #include "store/records/records.h"
 
 #include <boost/asio/ip/host_name.hpp>
@@ -20,8 +21,8 @@ constexpr std::string_view compiling = "it is compiling the policy";
 } // namespace
 
 ReplicationThread::ReplicationThread(Context &context, PolicyComponent &policy, ClusterNode &cluster,
-				     FabricNode &fabric)
-    : context_(context), policy_(policy), store_(cluster.store()), links_(fabric.links()),
+				     FabricNode &fabric, const PairRole &role)
+    : context_(context), policy_(policy), store_(cluster.store()), links_(fabric.links()), role_(role),
       versions_(store_, cluster.sealing(), *this,
 		context.config.gossip.node_name.empty() ? boost::asio::ip::host_name()
 							: context.config.gossip.node_name),
@@ -73,6 +74,8 @@ Result<> ReplicationThread::join(bool is_merge)
 		if (joined)
 			joined = mark_joined();
 		is_joined_ = joined.has_value();
+		if (const auto marker = store_.get(records::key::leaderless_joined); marker && *marker)
+			joined_ms_ = (*marker)->changed_ms;
 		if (!joined)
 			store_.intercept({});
 		tick();
@@ -143,7 +146,7 @@ void ReplicationThread::tick()
 		return;
 	refresh_members();
 	// The next tick repeats what fails here.
-	if (auto changes = roster_.registration();
+	if (auto changes = roster_.registration(!context_.config.gossip.merges_records);
 	    versions_.load() && has_shared_defaults_ && !changes.empty())
 		(void)versions_.write({std::move(changes), "neuwerkd"});
 	if (!policy_fault_.empty())
@@ -229,6 +232,52 @@ std::int64_t ReplicationThread::now_ms() const
 leaderless::Id ReplicationThread::random_id()
 {
 	return leaderless::hash_of(crypto::random_bytes(sizeof(leaderless::Id)));
+}
+
+Seniority ReplicationThread::seniority() const
+{
+	const leaderless::Replica &replica = versions_.replica();
+	const leaderless::Versions &revisions = replica.versions_of(leaderless::policy_name);
+	Seniority own{.id = leaderless::hash_of(roster_.own_id()),
+		      .up_count = roster_.recorded_up_count(),
+		      .is_serving = role_.is_active,
+		      .is_preferred = role_.is_preferred,
+		      .is_new = std::chrono::milliseconds(now_ms() - joined_ms_) < Seniority::new_member_time,
+		      .joined_ms = joined_ms_,
+		      .has_policy = versions_.has_policy(),
+		      .has_revisions = !revisions.empty(),
+		      .is_competing = std::ranges::any_of(
+			      revisions, [](const auto &each) { return each.stamp_ms != 0; })};
+	own.members.insert(own.id);
+	// The table also has the members that were forgotten.
+	const std::string_view prefix = records::key::leaderless_members;
+	for (auto each = replica.table().lower_bound(prefix);
+	     each != replica.table().end() && each->first.starts_with(prefix); ++each)
+		own.members.insert(leaderless::hash_of(std::string_view(each->first).substr(prefix.size())));
+	return own;
+}
+
+std::string ReplicationThread::introduction() const
+{
+	return seniority().encode();
+}
+
+bool ReplicationThread::admits(leaderless::Id member, const std::string &introduction)
+{
+	const std::string name = fabric::name_of_node(member);
+	switch (decide_meeting(seniority(), leaderless::hash_of(name), Seniority::decode(introduction))) {
+	case Meeting::yield_first:
+		log::warning(text("records: member ", name,
+				  " is in a running cluster, whose policy replaces that of this node; "
+				  "`neuwerkctl policy history` keeps both"));
+		return versions_.replica().yield_policy().has_value();
+	case Meeting::keep_first:
+		return versions_.keep_first_policy().has_value();
+	case Meeting::wait:
+		return false;
+	default:
+		return true;
+	}
 }
 
 void ReplicationThread::send(leaderless::Id member, std::string message)

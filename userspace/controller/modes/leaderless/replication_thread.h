@@ -3,14 +3,15 @@
 
 #include "controller/modes/raft/cluster_node.h"
 #include "controller/modes/leaderless/roster.h"
+#include "controller/modes/leaderless/seniority.h"
 
 namespace neuwerk::daemon {
 
 // Safe from every thread.
 class ReplicationThread final : leaderless::Host {
 public:
-	ReplicationThread(Context &context, PolicyComponent &policy, ClusterNode &cluster,
-			  FabricNode &fabric);
+	ReplicationThread(Context &context, PolicyComponent &policy, ClusterNode &cluster, FabricNode &fabric,
+			  const PairRole &role);
 	~ReplicationThread() override;
 
 	// Starts to version and replicate writes. A new node keeps its defaults back until share_defaults(),
@@ -31,6 +32,9 @@ private:
 	[[nodiscard]] std::int64_t now_ms() const override;
 	[[nodiscard]] leaderless::Id random_id() override;
 	void send(leaderless::Id member, std::string message) override;
+	[[nodiscard]] std::string introduction() const override;
+	[[nodiscard]] bool admits(leaderless::Id member, const std::string &introduction) override;
+	[[nodiscard]] Seniority seniority() const;
 
 	void intercept(state::Write write, const consensus::Done &done);
 	[[nodiscard]] Result<> mark_joined();
@@ -43,6 +47,7 @@ private:
 	PolicyComponent &policy_;
 	state::Store &store_;
 	Links &links_;
+	const PairRole &role_;
 	std::atomic<std::size_t> queued_write_count_ = 0, queued_message_count_ = 0;
 
 	// Only the thread uses these.
@@ -51,6 +56,7 @@ private:
 	Roster roster_;
 	bool is_joined_ = false, has_shared_defaults_ = false, is_checking_policy_ = false;
 	std::uint64_t checked_policy_count_ = 0;
+	std::int64_t joined_ms_ = 0;
 	std::string policy_fault_;
 	std::vector<std::string> logged_;
 

@@ -49,7 +49,14 @@ Roster::members(const std::map<leaderless::Id, leaderless::PeerStatus> &replicat
 	return all;
 }
 
-std::vector<state::Operation> Roster::registration() const
+std::size_t Roster::recorded_up_count() const
+{
+	return static_cast<std::size_t>(std::ranges::count_if(members_, [this](const auto &each) {
+		return each.second.is_up && !each.second.is_self && recorded_.contains(each.first);
+	}));
+}
+
+std::vector<state::Operation> Roster::registration(bool is_named_alike) const
 {
 	const RecordsMember &self = members_.at(own_id_);
 	if (!self.is_up)
@@ -60,7 +67,8 @@ std::vector<state::Operation> Roster::registration() const
 	if (!recorded_.contains(own_id_) || recorded_.at(own_id_) != record)
 		changes.push_back(state::put(text(records::key::leaderless_members, own_id_), record));
 	for (const auto &[id, other] : members_)
-		if (!other.is_up && other.name == self.name && other.endpoint == self.endpoint)
+		if (!other.is_up && (other.name == self.name || !is_named_alike) &&
+		    other.endpoint == self.endpoint)
 			changes.push_back(state::erase(text(records::key::leaderless_members, id)));
 	return changes;
 }

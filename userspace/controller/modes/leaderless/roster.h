@@ -19,7 +19,13 @@ public:
 	[[nodiscard]] std::vector<RecordsMember>
 	members(const std::map<leaderless::Id, leaderless::PeerStatus> &replication) const;
 	// Returns the changes that record this node, in place of an earlier installation of it. Usually none.
-	[[nodiscard]] std::vector<state::Operation> registration() const;
+	// Unless `is_named_alike` is required, the address alone identifies an earlier installation.
+	[[nodiscard]] std::vector<state::Operation> registration(bool is_named_alike) const;
+	[[nodiscard]] const std::string &own_id() const
+	{
+		return own_id_;
+	}
+	[[nodiscard]] std::size_t recorded_up_count() const; // without this node
 
 private:
 	std::map<std::string, std::string> recorded_; // by id

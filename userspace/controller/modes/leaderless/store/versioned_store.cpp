@@ -185,6 +185,21 @@ Result<> VersionedStore::keep_displaced_policy()
 	return kept.map([this] { displaced_policy_ = 0; });
 }
 
+Result<> VersionedStore::keep_first_policy()
+{
+	const Version *first = winner_of(replica_.versions_of(first_policy_name));
+	if (!first || !replica_.versions_of(policy_name).empty())
+		return {};
+	return read(first->id).and_then([&](Content &&content) {
+		return replica_.merge({revision_of_first_policy(*first, std::move(content))});
+	});
+}
+
+bool VersionedStore::has_policy() const
+{
+	return !replica_.versions_of(policy_name).empty() || !replica_.versions_of(first_policy_name).empty();
+}
+
 Result<> VersionedStore::commit(const Commit &commit, const Replica &after)
 {
 	if (!is_loaded_)
@@ -241,7 +256,7 @@ std::vector<Conflict> VersionedStore::conflicts() const
 		};
 		found.push_back({id, numbers.at(static_cast<std::size_t>(loser - history.begin())),
 				 field("author"), field("time"), field("message"),
-				 reader.part(loser->id, "node")});
+				 reader.part(loser->id, "node"), loser->stamp_ms == 0});
 	}
 	return found;
 }

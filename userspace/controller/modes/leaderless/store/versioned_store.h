@@ -11,6 +11,7 @@ struct Conflict {
 	Id id;
 	std::uint64_t revision; // its number in the history
 	std::string author, time, message, node;
+	bool has_yielded = false; // The node had it before it joined.
 };
 
 // Returns true if the write changes a record that members share.
@@ -34,9 +35,16 @@ public:
 	// Call it after a merge of received versions. If the cluster ran on its first policy, and revisions
 	// have arrived that never saw it, it becomes a revision too, and so a visible conflict.
 	[[nodiscard]] Result<> keep_displaced_policy();
+	// Makes the first policy such a revision now, unless there is a revision already.
+	[[nodiscard]] Result<> keep_first_policy();
+	[[nodiscard]] bool has_policy() const;
 
 	[[nodiscard]] std::vector<Conflict> conflicts() const; // unacknowledged, newest first
 	[[nodiscard]] Replica &replica()
+	{
+		return replica_;
+	}
+	[[nodiscard]] const Replica &replica() const
 	{
 		return replica_;
 	}
