@@ -109,19 +109,19 @@ std::string render_flows(const Json &flows, const Style &style)
 		headings.emplace_back("WORKLOAD");
 	Table table(std::move(headings));
 	for (const Json &flow : flows.items()) {
-		std::vector<std::string> row{protocol_name(flow["protocol"]),
-					     endpoint(flow, "inside"),
-					     flow["external_address"].text().empty()
-						     ? "(not translated)"
-						     : endpoint(flow, "external"),
-					     endpoint(flow, "remote"),
-					     flow["state"].text(),
-					     flow["idle_seconds"].text(),
-					     flow["packets_out"].text(),
-					     flow["packets_in"].text(),
-					     flow["bytes_out"].text(),
-					     flow["bytes_in"].text(),
-					     flow["generation"].text()};
+		std::vector<std::string> row{
+			protocol_name(flow["protocol"]),
+			endpoint(flow, "inside"),
+			flow["external_address"].text().empty() ? "(not translated)"
+								: endpoint(flow, "external"),
+			endpoint(flow, "remote"),
+			flow["state"].text() + (flow["is_copy"].truth() ? " (copy)" : ""),
+			flow["idle_seconds"].text(),
+			flow["packets_out"].text(),
+			flow["packets_in"].text(),
+			flow["bytes_out"].text(),
+			flow["bytes_in"].text(),
+			flow["generation"].text()};
 		if (has_directions)
 			row.push_back(flow["direction"].text());
 		if (has_workloads)

@@ -23,6 +23,7 @@ constexpr std::uint64_t longest_look_ns = 10'000'000'000;
 
 // After routes changed, a flow gets this long to find its new next hops resolved: at least three looks.
 constexpr std::uint64_t route_doubt_ns = 3 * longest_look_ns + tick_ns;
+constexpr std::uint64_t takeover_wait_ns = 4'000'000'000;
 
 // A dead line may be reclaimed when it is older than dead_rest_ticks.
 constexpr std::uint64_t rest_ns = (dead_rest_ticks + 1) * tick_ns;
@@ -156,7 +157,8 @@ void Tracker::look_at_flow(Pair pair, const nw_flow_line &out, std::uint64_t now
 	notes_.harvest(pair.outbound, out.traffic);
 	notes_.harvest(pair.inbound, in.traffic);
 	const bool is_denied = (out.seen | in.seen) & NW_SEEN_DENIED;
-	if (is_denied || has_lost_address(pair, out, now_ns)) {
+	const bool awaits_peer = !is_denied && awaits_takeover(out, now_ns);
+	if (is_denied || (!awaits_peer && has_lost_address(pair, out, now_ns))) {
 		const bool is_connected = out.protocol == NW_PROTOCOL_TCP &&
 					  out.seen & in.seen & NW_SEEN_PACKET &&
 					  flow_state(out, in.seen) != NW_STATE_closing;
@@ -173,13 +175,15 @@ void Tracker::look_at_flow(Pair pair, const nw_flow_line &out, std::uint64_t now
 			admission_.regroup(pair.inbound, out, rule->group);
 	}
 	if (routes_are_in_doubt(now_ns)) {
-		if (!(out.zone & NW_FLOW_HAIRPIN))
+		if (!(out.zone & NW_FLOW_HAIRPIN) && !awaits_peer)
 			follow_route(pair.outbound, out,
 				     routes().towards_remote(out, routes().port_of(out.next_hop)),
 				     wrong_side_of_remote(out));
 		follow_route(pair.inbound, in, next_hops_.resolve(model::from_abi(out.inside)),
 			     NW_SIDE_OUTSIDE);
 	}
+	if (awaits_peer && now_ns < routes_changed_ns_ + takeover_wait_ns)
+		return wheel_.schedule(pair.outbound, routes_changed_ns_ + takeover_wait_ns);
 	if (observer_ && follow_lease(pair, out, in, now_ns))
 		return;
 
@@ -206,6 +210,18 @@ bool Tracker::has_lost_address(Pair pair, const nw_flow_line &out, std::uint64_t
 	const auto answered = table_.find(nw_inbound_tuple(&out, memory_.config));
 	return !answered || answered->index != pair.inbound ||
 	       (routes_are_in_doubt(now_ns) && routes().has_lost_uplink(out));
+}
+
+// In a pair, a flow outlives its uplink, because the peer may still have that one. The active node waits for
+// a takeover, and the standby keeps the flow for its own next one.
+bool Tracker::awaits_takeover(const nw_flow_line &out, std::uint64_t now_ns)
+{
+	const FlowObserver *observer = observer_;
+	if (!observer || !routes_are_in_doubt(now_ns) || !routes().has_lost_uplink(out) ||
+	    (now_ns >= routes_changed_ns_ + takeover_wait_ns && !observer->is_standby(now_ns)))
+		return false;
+	routes_doubted_until_ns_ = now_ns + route_doubt_ns;
+	return true;
 }
 
 // Returns true if the peer decides when this flow ends.
@@ -248,6 +264,7 @@ bool Tracker::routes_are_in_doubt(std::uint64_t now_ns)
 {
 	if (const std::uint32_t epoch = next_hops_.route_epoch(); epoch != route_epoch_) {
 		route_epoch_ = epoch;
+		routes_changed_ns_ = now_ns;
 		routes_doubted_until_ns_ = now_ns + route_doubt_ns;
 	}
 	return now_ns < routes_doubted_until_ns_;

@@ -261,6 +261,7 @@ private:
 			  nw_side wrong_side);
 	void end(Pair pair, const nw_flow_line &out, nw_end_reason reason, std::uint64_t now_ns);
 	[[nodiscard]] bool has_lost_address(Pair pair, const nw_flow_line &out, std::uint64_t now_ns);
+	[[nodiscard]] bool awaits_takeover(const nw_flow_line &out, std::uint64_t now_ns);
 	void deny(std::uint32_t index, std::uint64_t now_ns);
 	void evict(std::uint32_t outbound, std::uint64_t now_ns);
 	void track(Pair pair, std::uint64_t now_ns);
@@ -296,7 +297,7 @@ private:
 	std::uint32_t generation_ = 0;
 	std::uint64_t policy_is_new_until_ns_ = 0;
 	std::uint32_t route_epoch_ = 0;
-	std::uint64_t routes_doubted_until_ns_ = 0;
+	std::uint64_t routes_changed_ns_ = 0, routes_doubted_until_ns_ = 0;
 	std::atomic<std::uint64_t> active_flows_ = 0;
 	std::atomic<std::uint64_t> adopted_flows_ = 0;
 	std::atomic<std::uint64_t> allowed_names_ = 0, denied_names_ = 0;

@@ -118,7 +118,7 @@ public:
 		for (std::uint32_t index = 0; index < table.size(); index++) {
 			const auto out = table.read(index);
 			if (!out || nw_is_inbound(&*out) || !sources_.tracker->notes().has_begun(index) ||
-			    sources_.tracker->is_copy(index))
+			    (sources_.tracker->is_copy(index) && !request->with_copies()))
 				continue;
 			if (index % cancel_check_lines == 0 && (stopping_ || context->IsCancelled()))
 				break;
@@ -213,6 +213,7 @@ private:
 		flow.set_protocol(format_protocol(out.protocol));
 		flow.set_state(state_text(flow_state(out, in.seen)));
 		flow.set_idle_seconds(static_cast<std::uint32_t>(idle_ticks * tick_ns / 1'000'000'000));
+		flow.set_is_copy(sources_.tracker->is_copy(index));
 		if (out.kind & NW_LINE_BY_NAME)
 			flow.set_server_name(sources_.tracker->server_name(index));
 		flow.set_direction(model::direction_name(out.zone));

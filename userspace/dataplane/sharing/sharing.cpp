@@ -26,7 +26,11 @@ v1::NextBatchReply FlowSharing::next_batch(const v1::NextBatchRequest &request, 
 	if (request.has_receipt())
 		sender_.on_receipt(request.receipt(), now_ns);
 	v1::NextBatchReply reply = sender_.next(now_ns);
-	const bool is_imported = incoming_.completed_ns != 0 &&
+	if (request.has_recovered() && (lacks_flows() || importer_.next_due_ns() != UINT64_MAX)) {
+		incoming_.is_void = true;
+		is_repairing_ = false;
+	}
+	const bool is_imported = incoming_.completed_ns != 0 && !incoming_.is_void &&
 				 (importer_.next_due_ns() == UINT64_MAX || table_.status.has_peer_flows() ||
 				  now_ns >= incoming_.completed_ns + FlowImporter::wait_limit_ns);
 	is_repairing_ &= is_connected(now_ns);
@@ -61,7 +65,7 @@ v1::BatchReceipt::Outcome FlowSharing::receive(const v1::FlowBatch &batch, std::
 			     table_.access.policy_version()};
 	}
 	if (batch.process() != incoming_.process || batch.stream() != incoming_.stream ||
-	    batch.sequence() > incoming_.next_sequence)
+	    batch.sequence() > incoming_.next_sequence || incoming_.is_void)
 		return v1::BatchReceipt::NEEDS_BULK_COPY;
 	heard_ns_ = now_ns;
 	if (batch.sequence() < incoming_.next_sequence)
@@ -81,10 +85,15 @@ v1::BatchReceipt::Outcome FlowSharing::receive(const v1::FlowBatch &batch, std::
 	return is_repairing_ ? v1::BatchReceipt::NEEDS_BULK_COPY : v1::BatchReceipt::APPLIED;
 }
 
+bool FlowSharing::lacks_flows() const
+{
+	return incoming_.has_lost_copy || incoming_.refused_before != table_.status.refused_flows();
+}
+
 bool FlowSharing::needs_repair(std::uint64_t now_ns) const
 {
 	const bool has_new_policy = incoming_.policy_version != table_.access.policy_version();
-	return (incoming_.has_lost_copy || incoming_.refused_before != table_.status.refused_flows()) &&
+	return lacks_flows() &&
 	       now_ns >= incoming_.completed_ns + (has_new_policy ? repair_pause_ns : repair_delay_ns);
 }
 

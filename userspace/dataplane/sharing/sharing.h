@@ -39,6 +39,7 @@ private:
 		std::uint32_t policy_version = 0; // at its start
 		std::uint64_t completed_ns = 0;   // 0: the bulk copy goes on
 		bool has_lost_copy = false;
+		bool is_void = false; // The node needs another bulk copy before it is in sync.
 	};
 
 	void on_change(std::uint32_t flow) override;
@@ -49,6 +50,7 @@ private:
 	[[nodiscard]] bool is_standby(std::uint64_t now_ns) const override;
 
 	[[nodiscard]] v1::BatchReceipt::Outcome receive(const v1::FlowBatch &batch, std::uint64_t now_ns);
+	[[nodiscard]] bool lacks_flows() const;
 	[[nodiscard]] bool needs_repair(std::uint64_t now_ns) const;
 	[[nodiscard]] bool is_connected(std::uint64_t now_ns) const;
 

@@ -140,6 +140,7 @@ Result<v1::ListFlowsRequest> flow_request_of(const api::FlowFilter &filter, Node
 {
 	v1::ListFlowsRequest question;
 	question.set_limit(filter.limit);
+	question.set_with_copies(true);
 	for (const Network &network : filter.networks)
 		question.add_networks(format_network(network));
 	for (const auto &[first, last] : filter.ports) {

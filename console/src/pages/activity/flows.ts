@@ -14,6 +14,7 @@ interface Flow {
 	state: string;
 	direction: string;
 	idle_seconds: number;
+	is_copy?: boolean;
 	bytes_out: number;
 	bytes_in: number;
 	server_name: string;
@@ -40,7 +41,7 @@ const rowOf = (flow: Flow, nowS: number): Row => ({
 	rule: flow.rule_name,
 	timeS: nowS - flow.idle_seconds,
 	amount: flow.bytes_out + flow.bytes_in,
-	detail: flow.state,
+	detail: flow.is_copy ? "copy" : flow.state,
 });
 
 export const FLOWS: View = {
