@@ -98,10 +98,11 @@ Result<> read_routes(DataPortState &port, bool with_ipv6)
 }
 
 netlink::Request address_request(std::uint16_t type, std::uint16_t flags, std::uint32_t index,
-				 Address address)
+				 Address address, std::uint8_t length)
 {
-	const ifaddrmsg body{.ifa_family = AF_INET,
-			     .ifa_prefixlen = 32,
+	const ifaddrmsg body{.ifa_family = static_cast<std::uint8_t>(address.is_ipv4() ? AF_INET : AF_INET6),
+			     .ifa_prefixlen = length == 0 ? address.bit_count() : length,
+			     .ifa_flags = static_cast<std::uint8_t>(address.is_ipv4() ? 0 : IFA_F_NODAD),
 			     .ifa_scope = RT_SCOPE_UNIVERSE,
 			     .ifa_index = index};
 	return netlink::Request(type, flags, body).put(IFA_LOCAL, address).put(IFA_ADDRESS, address);
@@ -151,16 +152,16 @@ std::int64_t read_lease_expiry_s(const std::vector<std::string> &interfaces, std
 	return shortest_s ? now_s + *shortest_s : 0;
 }
 
-Result<> add_host_address(std::uint32_t interface_index, Address address)
+Result<> add_host_address(std::uint32_t interface_index, Address address, std::uint8_t length)
 {
 	const auto request =
-		address_request(RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, interface_index, address);
+		address_request(RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, interface_index, address, length);
 	return netlink::change(request, {EEXIST}, "add address", format_address(address)).map([](bool) {});
 }
 
-Result<> remove_host_address(std::uint32_t interface_index, Address address)
+Result<> remove_host_address(std::uint32_t interface_index, Address address, std::uint8_t length)
 {
-	const auto request = address_request(RTM_DELADDR, 0, interface_index, address);
+	const auto request = address_request(RTM_DELADDR, 0, interface_index, address, length);
 	return netlink::change(request, {EADDRNOTAVAIL, ENODEV}, "remove address", format_address(address))
 		.map([](bool) {});
 }

@@ -20,11 +20,12 @@ namespace neuwerk::daemon {
 [[nodiscard]] std::int64_t read_lease_expiry_s(const std::vector<std::string> &interfaces,
 					       std::int64_t now_s);
 
-// `address` (host byte order) as /32 on the interface. Fails with forbidden without CAP_NET_ADMIN.
-[[nodiscard]] Result<> add_host_address(std::uint32_t interface_index,
-					Address address); // succeeds if it exists
-[[nodiscard]] Result<> remove_host_address(std::uint32_t interface_index,
-					   Address address); // succeeds if it is absent
+// Both succeed if there is nothing to do, and fail with forbidden without CAP_NET_ADMIN. The prefix length 0
+// stands for /32 or /128. An IPv6 address is usable at once, without duplicate address detection.
+[[nodiscard]] Result<> add_host_address(std::uint32_t interface_index, Address address,
+					std::uint8_t length = 0);
+[[nodiscard]] Result<> remove_host_address(std::uint32_t interface_index, Address address,
+					   std::uint8_t length = 0);
 
 // Readable whenever a link or an address of this network namespace changed.
 class AddressWatch {

@@ -28,7 +28,8 @@ public:
 		});
 	}
 
-	// Host routes do not count, because DHCP clients add them for DNS and time servers.
+	// Host routes do not count, because DHCP clients add them for DNS and time servers. Nor do the
+	// routes that the kernel ignores for lack of a carrier.
 	Result<std::optional<Address>> gateway_on(std::uint32_t interface_index, bool with_default,
 						  IpFamily family) override
 	{
@@ -40,7 +41,7 @@ public:
 			const auto route = message.body<rtmsg>();
 			// A kernel without IPv6 lists the other families instead.
 			if (route.rtm_family != wanted || route.rtm_dst_len == host_length ||
-			    (route.rtm_dst_len == 0 && !with_default))
+			    (route.rtm_flags & RTNH_F_DEAD) != 0 || (route.rtm_dst_len == 0 && !with_default))
 				return;
 			const auto hop = netlink::next_hop_of(message);
 			is_found = hop && (!hop->gateway.is_unspecified() || hop->ifindex == 0);
