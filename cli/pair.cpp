@@ -14,7 +14,8 @@ std::string pair_node_text(const Json &node)
 	return text("node ", node["node"].text(), ", ", node["role"].text(),
 		    node["maintenance"].truth() ? ", in maintenance"
 		    : node["ready"].truth()     ? ""
-						: ", not ready");
+						: ", not ready",
+		    node["priority"].number() == 0 ? "" : ", priority " + node["priority"].text());
 }
 
 Session::Render as_pair(const Session &session)
@@ -32,6 +33,45 @@ Command pair_change(const std::string &verb, const char *help)
 	return {.words = "pair " + verb, .help = help, .run = [verb](Session &session) {
 			return session.send("POST", "/api/v1/pair/" + verb, {}, as_pair(session));
 		}};
+}
+
+// Forgets the peer, so that writes no longer wait for it.
+Result<> replace_peer(const Session &session)
+{
+	const auto pair = session.client().get("/api/v1/pair");
+	if (!pair)
+		return tl::unexpected(pair.error());
+	const Json &now = pair->json;
+	if (!now["peer"].is_null())
+		return fail(ErrorKind::conflict,
+			    "the peer is running: run `neuwerkctl pair handover` there, and turn it off");
+	// A Raft member or a data plane has no such list, and a repeated command finds no entry.
+	const auto records = session.client().get("/api/v1/cluster/records");
+	const Json members = records ? records->json["members"] : Json();
+	for (const Json &member : members.items())
+		if (member["endpoint"].text() == now["peer_endpoint"].text())
+			if (const auto forgotten =
+				    session.client().send({.method = "DELETE",
+							   .path = "/api/v1/cluster/records/members/" +
+								   escaped(member["id"].text())});
+			    !forgotten)
+				return tl::unexpected(forgotten.error());
+	session.done(text("On the new machine:\n"
+			  "1. Configure the addresses and the data ports of the old one.\n"
+			  "2. Copy secrets/pair from this node's configuration directory to pair.key.\n3. ",
+			  now["peer_setup"].text(),
+			  "\n4. systemctl enable keepalived && systemctl restart neuwerkd keepalived\n"
+			  "The policy of this node stays."),
+		     Json::object({{"peer_setup", now["peer_setup"].text()}}));
+	return {};
+}
+
+Option keepalived_config_option()
+{
+	return {.name = "--keepalived-config",
+		.value = "FILE",
+		.help = "Write keepalived's configuration to this path",
+		.is_file = true};
 }
 
 // As in userspace/daemon/neuwerkd_main.cpp.
@@ -63,10 +103,11 @@ std::vector<Option> pair_setup_options()
 		 .help = "VRRP router id, unique in both networks",
 		 .max = 255,
 		 .min = 1},
-		{.name = "--keepalived-config",
-		 .value = "FILE",
-		 .help = "Write keepalived's configuration to this path",
-		 .is_file = true},
+		{.name = "--member",
+		 .value = "ADDRESS",
+		 .help = "Admit a further member of the cluster, which takes no addresses",
+		 .repeated = true},
+		keepalived_config_option(),
 		{.name = "--replace", .help = "Replace a hand-written keepalived.conf and keep a copy"}};
 }
 
@@ -94,7 +135,14 @@ std::vector<Command> pair_commands()
 				 return session.show_watched("/api/v1/pair", as_pair(session));
 			 }},
 		pair_change("handover", "Make the peer the active node, and put this node in maintenance"),
-		pair_change("resume", "End the maintenance of this node")};
+		pair_change("resume", "End the maintenance of this node"),
+		{.words = "pair replace",
+		 .help = "Forget a peer that is gone, and print the steps for a new machine",
+		 .run = replace_peer},
+		setup_command({"pair", "end"}, "Make this host a single gateway again",
+			      {{.name = "--leave",
+				.help = "Give up the floating addresses, which the other node keeps"},
+			       keepalived_config_option()})};
 }
 
 } // namespace neuwerk::cli

@@ -168,6 +168,14 @@ groups:
           summary: The other node of the pair cannot serve.
           description: Run neuwerkctl pair status on both nodes.
 
+      - alert: NeuwerkPairKeepalivedDown
+        expr: pair_keepalived_up{job="neuwerk"} == 0 or pair_peer_keepalived_up{job="neuwerk"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: keepalived is stopped or silent on a node of the pair.
+          description: Run neuwerkctl pair status, and restart keepalived where it says.
+
       - alert: NeuwerkPairSettingsDiffer
         expr: pair_differing_settings{job="neuwerk"} > 0
         for: 15m

@@ -353,6 +353,26 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: pair_keepalived_up{job="neuwerk", instance="failing"}
+        values: 1x19 0x19
+      - series: pair_peer_keepalived_up{job="neuwerk", instance="peer"}
+        values: 1x19 0x19
+    alert_rule_test:
+      - {alertname: NeuwerkPairKeepalivedDown, eval_time: 20m, exp_alerts: []}
+      - alertname: NeuwerkPairKeepalivedDown
+        eval_time: 21m
+        exp_alerts:
+          - exp_labels: {job: neuwerk, instance: failing, severity: critical}
+            exp_annotations:
+              summary: keepalived is stopped or silent on a node of the pair.
+              description: Run neuwerkctl pair status, and restart keepalived where it says.
+          - exp_labels: {job: neuwerk, instance: peer, severity: critical}
+            exp_annotations:
+              summary: keepalived is stopped or silent on a node of the pair.
+              description: Run neuwerkctl pair status, and restart keepalived where it says.
+
+  - interval: 1m
+    input_series:
       - series: pair_differing_settings{job="neuwerk", instance="failing"}
         values: 0x19 1x19
     alert_rule_test:

@@ -16,6 +16,7 @@ from lab.pair import GATEWAY, PUBLIC, Gateway, Pair
 from lab.pair_traffic import LINES, Repeater
 
 BUSY_COUNT, CONNECTION_COUNT, CONNECTIONS_PER_S, FLOW_STEP = 100, 20_000, 2000, 10_000
+HEALTHY_PRIORITY = 228  # as neuwerkd writes it, because the priority sets a part of VRRP's timeout
 RULES = f"""table ip t {{
     chain out {{ type nat hook postrouting priority 100; ip saddr {CLIENT} snat to {PUBLIC} fully-random; }}
     chain own {{ type filter hook input priority 0; ip daddr {PUBLIC} drop; }}
@@ -50,7 +51,8 @@ def start_conntrackd(pair: Pair) -> None:
         file = node.directory / "conntrackd.conf"
         file.write_text(CONNTRACKD.format(own=node.number, peer=3 - node.number, folder=node.directory))
         pair.callback(Process(node.gate, ["conntrackd", "-C", file], node.log_file).kill)
-        node.keepalived_config.write_text(re.sub('script ".*"', 'script "/bin/true"', node.keepalived_config.read_text()))
+        config = re.sub(r'(?m)^    script ".*"', '    script "/bin/true"', node.keepalived_config.read_text())
+        node.keepalived_config.write_text(config.replace("init_file -254", f"init_file {HEALTHY_PRIORITY - node.number}"))
         node.start_keepalived()
     pair.await_active(pair.first)
 

@@ -71,6 +71,7 @@ class FailoverPair(unittest.TestCase):
         pair.start(ALLOW_ALL)
         browser = self.enterContext(Browser(pair.first))
         browser.log_in()
+        browser.see("This node is active", "Node 1 of a failover pair")
         browser.go("/cluster-info", "Failover pair", "in sync", "standby")
         browser.inspect("pair")
         browser.click("Start maintenance")

@@ -27,7 +27,7 @@ class Gateway(Appliance):
     def __init__(self, name: str, number: int, **dataplane: Any):
         ports = [{"interface": side, "side": side, "mode": "native" if number == 1 else "generic"} for side in VIRTUAL]
         super().__init__(f"{name}-{number}", start=False, **{"ipv6": True, "ports": ports, "flow_lines": 1 << 16, **dataplane})
-        self.number = number
+        self.number, self.floating = number, VIRTUAL
         self.config |= {"dns": {"upstreams": [FAR]}, "secrets": {"directory": str(self.directory / "secrets")},
                         "server": {"name": f"gate{number}"}, "storage": {"free_space_min_mib": 16}}
         self.keepalived_config = self.directory / "keepalived.conf"
@@ -40,7 +40,7 @@ class Gateway(Appliance):
         return path
 
     def set_up(self, *more: object) -> subprocess.CompletedProcess[str]:
-        addresses = [f"--{side}-address={address}" for side in VIRTUAL for address in VIRTUAL[side]]
+        addresses = [f"--{side}-address={address}" for side, listed in self.floating.items() for address in listed]
         return self.gate.run(*self.ctl_words("pair", "setup", "--node", self.number, "--peer", f"10.0.0.{253 - self.number}", *addresses,
                                              "--config", self.write_config(), "--keepalived-config", self.keepalived_config, *more))
 
@@ -69,9 +69,11 @@ class Gateway(Appliance):
             process.kill()
         for folder in (self.bpffs, self.directory / "run"):
             shutil.rmtree(folder, ignore_errors=True)
-        for side, addresses in VIRTUAL.items():
-            self.gate.run("tc", "qdisc", "delete", "dev", side, "clsact")
-            ip(self.gate, f"neighbour flush dev {side}", *(f"address flush dev {side} to {address}" for address in addresses))
+        floating = [address for listed in self.floating.values() for address in listed]
+        commands = [f"{command} dev {port['interface']}" for port in self.config["dataplane"]["ports"]
+                    for command in ("neighbour flush", *(f"address flush to {address}" for address in floating if hasattr(self, "keepalived")))]
+        self.gate.run("ip", "-force", "-batch", "-", input="\n".join([*commands, "address flush dev lo to 127.77.0.0/16"]))
+        self.gate.run("tc", "-force", "-batch", "-", input="\n".join(f"qdisc delete dev {port['interface']} clsact" for port in self.config["dataplane"]["ports"]))
 
 
 class Pair(contextlib.ExitStack):

@@ -22,7 +22,7 @@ from lab.released_output import Session
 
 NOT_COVERED = {
     **dict.fromkeys(("cluster restore", "cluster token create", "cluster token remove", "config check", "config explain",
-                     "node reset-identity", "node take-over", "pair setup", "setup"), "runs neuwerkd, which prints text"),
+                     "node reset-identity", "node take-over", "pair end", "pair setup", "setup"), "runs neuwerkd, which prints text"),
     "cache get": "prints the stored bytes",
     "cluster plan clear": "succeeds only with an unreadable plan, which no program writes",
     "run": "prints the output of another program",
@@ -261,6 +261,9 @@ def pair() -> set[str]:
         for verb in ("status", "handover", "resume"):
             run(f"pair {verb}")
         run("cluster member-config", "10.0.0.253")
+        both.second.power_off()
+        eventually(lambda: not any(each["up"] for each in both.first.ctl("cluster", "info")["records"]["members"] if not each["self"]), "node 2 is down", 60)
+        run("pair replace")
         return run.shape
 
 

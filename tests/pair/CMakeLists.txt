@@ -7,6 +7,9 @@ nw_test(pair_simulator_test SOURCES inspection_test.cpp records_test.cpp seeds_t
 	LINK nw_sharing nw_sim nw_verdicts nw_live_policy nw_crypto)
 nw_live_programs(pair)
 nw_variant_cases(pair_connections "Faults*")
+nw_variant_cases(pair_lifecycle "Slow*")
+nw_variants(pair_networks)
+nw_start_first(pair_availability)
 
 # tests/simulator/mutants.cmake links these. A mutant replaces one object, so the module is compiled without unity batches.
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/userspace/dataplane/sharing/*.cpp)

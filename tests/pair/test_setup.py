@@ -53,7 +53,7 @@ class Setup(unittest.TestCase):
             node.launch()
             eventually(node.pair_status, "it serves", 60)
             node.apply(ALLOW_ALL)
-        self.first.gate.run("ip", "-batch", "-", input=f"address add 10.0.0.1 dev inside\naddress add {PUBLIC} dev outside", check=True)
+        self.first.gate.run("ip", "-batch", "-", input=f"address replace 10.0.0.1 dev inside\naddress replace {PUBLIC} dev outside", check=True)
         self.first.await_ready("/ready/dataplane")
         ask(self.enterContext(self.pair.client.connect((FAR, LINES))), "hello")
         self.await_words(self.first, "the peer says: 10.0.0.251 is not a trusted member", "pair", "status")

@@ -24,7 +24,7 @@ namespace neuwerk::daemon {
 
 // See setup.h. Asks when standard input is a terminal.
 [[nodiscard]] int set_up_host(const std::string &config_path, const SetupWish &wish);
-[[nodiscard]] int set_up_pair_node(const std::string &config_path, const PairSetup &options);
+[[nodiscard]] int change_pair(const std::string &config_path, const PairSetup &options, bool ends);
 
 // Adds a bootstrap token to the file of this node, see offline.h. Needs no neuwerkd; one that runs sees it.
 [[nodiscard]] int create_token(const std::string &config_path, const ClusterFlags &flags,

@@ -74,7 +74,8 @@ CLI::App *add_setup(CLI::App &app, neuwerk::daemon::SetupWish &wish)
 	return setup->fallthrough();
 }
 
-CLI::App *add_pair_setup(CLI::App &app, neuwerk::daemon::PairSetup &options)
+// Returns the verbs `setup` and `end`.
+std::pair<CLI::App *, CLI::App *> add_pair_verbs(CLI::App &app, neuwerk::daemon::PairSetup &options)
 {
 	CLI::App *pair =
 		app.add_subcommand("pair", "manage a failover pair")->fallthrough()->require_subcommand(1);
@@ -84,11 +85,15 @@ CLI::App *add_pair_setup(CLI::App &app, neuwerk::daemon::PairSetup &options)
 	verb->add_option("--sync-peer", options.sync_peer);
 	verb->add_option("--inside-address", options.inside_addresses);
 	verb->add_option("--outside-address", options.outside_addresses);
+	verb->add_option("--member", options.members);
 	verb->add_option("--router-id", options.router_id);
 	verb->add_option("--key-file", options.key_file);
 	verb->add_option("--keepalived-config", options.keepalived_path);
 	verb->add_flag("--replace", options.may_replace);
-	return verb->fallthrough();
+	CLI::App *end = pair->add_subcommand("end", "see neuwerkctl pair end --help");
+	end->add_flag("--leave", options.is_leaving);
+	end->add_option("--keepalived-config", options.keepalived_path);
+	return {verb->fallthrough(), end->fallthrough()};
 }
 
 // Returns the verbs `check` and `explain`.
@@ -153,7 +158,7 @@ int run_command_line(int argc, char **argv)
 	daemon::SetupWish wish;
 	const CLI::App *setup = add_setup(app, wish);
 	daemon::PairSetup pair;
-	const CLI::App *pair_setup = add_pair_setup(app, pair);
+	const auto [pair_setup, pair_end] = add_pair_verbs(app, pair);
 	RestoreWords restoration;
 	CLI::App *restore = add_restore(app, restoration);
 	for (CLI::App *verb : {uninstall, check, explain, node, reset, take_over, restore})
@@ -171,8 +176,8 @@ int run_command_line(int argc, char **argv)
 		return daemon::explain_configuration(config_path, flags);
 	if (*setup)
 		return daemon::set_up_host(config_path, wish);
-	if (*pair_setup)
-		return daemon::set_up_pair_node(config_path, pair);
+	if (*pair_setup || *pair_end)
+		return daemon::change_pair(config_path, pair, pair_end->parsed());
 	if (*create)
 		return daemon::create_token(config_path, flags, kid);
 	if (*remove)

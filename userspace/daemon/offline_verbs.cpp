@@ -136,10 +136,10 @@ int set_up_host(const std::string &config_path, const SetupWish &wish)
 			   done.error().kind == ErrorKind::invalid_argument ? exit_usage : exit_failed);
 }
 
-int set_up_pair_node(const std::string &config_path, const PairSetup &options)
+int change_pair(const std::string &config_path, const PairSetup &options, bool ends)
 {
 	SystemFiles files;
-	const auto report = set_up_pair(files, config_path, options, config_sections());
+	const auto report = (ends ? end_pair : set_up_pair)(files, config_path, options, config_sections());
 	if (report)
 		return print(*report);
 	return refuse_with(report.error(),

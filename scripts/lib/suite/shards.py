@@ -59,6 +59,8 @@ SHARDS = [
     Stage("mutants-pair", command("tests/simulator/run-mutants", "pair"), 2, ("userspace/dataplane/sharing/", "tests/pair/")),
     Stage("soak-pair", Soak(["pair_simulator_test", "pair_connections", "pair_connections_variants"]), 4,
           ("userspace/dataplane/sharing/", "userspace/features/pair/", "tests/pair/")),
+    *(Stage(f"soak-availability-{part}", Soak(["pair_availability"], environment={"NW_PART": f"{part}/4"}), 11,
+            ("userspace/features/pair/", "tests/pair/")) for part in (1, 2, 3, 4)),
     Stage("mutants-leaderless", command("tests/simulator/run-mutants", "leaderless"), 3, ("userspace/cluster/leaderless/", "tests/leaderless/")),
     *(Stage(f"soak-raft-{part}", Soak(SIMULATORS, "release", " ".join(SIMULATORS), environment={"NW_PART": f"{part}/2"}), 10,
             (*RAFT, "tests/simulator/")) for part in (1, 2)),

@@ -4,6 +4,8 @@
 
 #include "base/text.h"
 #include "controller/component/context.h"
+#include "controller/host/netlink.h"
+#include "controller/host/routes.h"
 #include "controller/supervision/poller_client.h"
 #include "features/dns/dns.h"
 
@@ -18,6 +20,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration batch_period = 20ms, batch_timeout = 1s, peer_silence_timeout = 3s;
+constexpr Duration retry_pause = 80ms;         // Finding the cause of a failure takes several system calls.
 constexpr Duration refusal_warning_time = 90s; // The poller asks for refused flows again within this time.
 constexpr std::size_t grants_limit_bytes = 512 << 10; // in one message
 
@@ -42,8 +45,6 @@ FlowRelay::FlowRelay(const Context &context, FabricNode &fabric, Dns &dns)
 	if (config_.node == 0)
 		return;
 	status_.own.set_node(config_.node);
-	const auto settings = common_settings(context.config);
-	status_.own.mutable_settings()->insert(settings.begin(), settings.end());
 	const auto handle = [this](Link &link, fabric::NodeId from, const DirectMessages::Message &message) {
 		return DirectMessages::response_of(receive(link, from, message.pair()));
 	};
@@ -63,12 +64,10 @@ void FlowRelay::stop()
 	thread_ = {};
 }
 
-void FlowRelay::set_state(bool is_active, bool is_ready, bool is_in_maintenance)
+void FlowRelay::set_state(const v1::PairState &own)
 {
 	const std::lock_guard lock(mutex_);
-	status_.own.set_is_active(is_active);
-	status_.own.set_is_ready(is_ready);
-	status_.own.set_is_in_maintenance(is_in_maintenance);
+	status_.own = own;
 }
 
 PairStatus FlowRelay::status() const
@@ -93,12 +92,13 @@ void FlowRelay::run(const std::stop_token &stop)
 		request_.set_is_standby(!status_.own.is_active());
 		lock.unlock();
 		if (!has_more.value_or(false))
-			std::this_thread::sleep_until(due);
+			std::this_thread::sleep_until(has_more ? due : due + retry_pause);
 	}
 }
 
 Result<bool> FlowRelay::send_next()
 {
+	request_.set_has_recovered(has_recovered_.exchange(false));
 	const auto next = call_poller(poller_, &v1::FlowSharing::Stub::NextBatch, request_);
 	request_.clear_receipt();
 	std::unique_lock lock(mutex_);
@@ -154,7 +154,7 @@ Result<std::string> FlowRelay::send(v1::PairMessage message)
 	const auto response =
 		fabric_.messages().request(**link, {*peer}, std::move(direct), batch_timeout).front();
 	if (!response)
-		return fail(ErrorKind::unavailable, "the peer does not answer");
+		return fail(ErrorKind::unavailable, "the peer does not answer: " + absence_of_peer(**link));
 	if (response->status() == 200)
 		return response->body();
 	return fail(ErrorKind::conflict, response->status() == 400 ? "the peer has no section `pair`"
@@ -176,7 +176,35 @@ Result<fabric::NodeId> FlowRelay::find_peer(const Link &link) const
 	return fail(ErrorKind::unavailable,
 		    text(format_address(config_.sync_peer),
 			 is_untrusted ? " is not a trusted member" : " is not a running member",
-			 " of fabric ", config_.fabric));
+			 " of fabric ", config_.fabric, is_untrusted ? "" : ": " + absence_of_peer(link)));
+}
+
+// Returns the most likely cause.
+std::string FlowRelay::absence_of_peer(const Link &link) const
+{
+	if (const auto running = link.service(); !running)
+		return running.error().what;
+	const std::string peer = format_address(config_.sync_peer);
+	const auto route = kernel_routes().to(config_.sync_peer);
+	if (route && !*route)
+		return "this node has no route to " + peer;
+	if (route) {
+		const auto &ports = context_.config.dataplane.ports;
+		const auto port =
+			std::ranges::find(ports, (*route)->interface, &dataplane::PortSpec::interface);
+		if (port != ports.end() && port->side == NW_SIDE_OUTSIDE &&
+		    !(*route)->gateway.is_unspecified())
+			return text("this node has no address in the network of ", peer);
+		const auto state = read_port_states({(*route)->interface});
+		if (std::string fault = state ? link_fault(state->front()) : ""; !fault.empty())
+			return fault;
+		if ((*route)->gateway.is_unspecified() &&
+		    kernel_routes().neighbour((*route)->index, config_.sync_peer) != NeighbourState::usable)
+			return text("no machine on ", (*route)->interface, " has the address ", peer);
+	}
+	return "its neuwerkd is stopped, it has another key or another `pair.peer`, or packets between the "
+	       "nodes "
+	       "are lost";
 }
 
 Result<std::string> FlowRelay::receive(const Link &link, fabric::NodeId from, const std::string &bytes)

@@ -20,7 +20,12 @@ public:
 
 	void start();
 	void stop();
-	void set_state(bool is_active, bool is_ready, bool is_in_maintenance);
+	void set_state(const v1::PairState &own);
+	// Asks for the flows that this node could not install during a fault.
+	void note_recovery()
+	{
+		has_recovered_ = true;
+	}
 	[[nodiscard]] PairStatus status() const;
 
 private:
@@ -32,13 +37,14 @@ private:
 	[[nodiscard]] Result<std::string> receive(const Link &link, fabric::NodeId from,
 						  const std::string &bytes);
 	[[nodiscard]] Result<fabric::NodeId> find_peer(const Link &link) const;
+	[[nodiscard]] std::string absence_of_peer(const Link &link) const;
 
 	const Context &context_;
 	const PairConfig &config_;
 	FabricNode &fabric_;
 	Dns &dns_;
 	std::shared_ptr<grpc::Channel> poller_; // set before is_started_
-	std::atomic<bool> is_started_ = false;
+	std::atomic<bool> is_started_ = false, has_recovered_ = false;
 	v1::NextBatchRequest request_; // on the thread
 
 	mutable std::mutex mutex_;

@@ -1,8 +1,9 @@
-// Derives the checks `takeover` and `pair`, through which keepalived moves the addresses.
+// Connects the election with flow sharing, and derives the checks `takeover` and `pair`.
 #include "features/pair/pair.h"
 
 #include "controller/host/floating_addresses.h"
 #include "controller/modes/leaderless/leaderless_node.h"
+#include "features/pair/pair_setup.h"
 
 namespace neuwerk::daemon {
 
@@ -11,11 +12,10 @@ namespace {
 constexpr Duration pair_update_period = std::chrono::milliseconds(100);
 constexpr Duration handover_timeout = std::chrono::seconds(8);
 
-bool has_address(const Facts &ports, const Address &address)
+bool has_member_up(const Links &links)
 {
-	return std::ranges::any_of(ports, [&](const DataPortState &port) {
-		return std::ranges::count(address.is_ipv4() ? port.addresses : port.ipv6_addresses, address,
-					  &PortAddress::address) != 0;
+	return std::ranges::any_of(links.all(), [](const auto &link) {
+		return std::ranges::count_if(link->members(), is_up) > 1;
 	});
 }
 
@@ -26,25 +26,33 @@ bool peer_can_serve(const PairStatus &status)
 
 } // namespace
 
-const ConfigSection Pair::config_section{read_pair, explain_pair};
+const ConfigSection Pair::config_section{read_pair, explain_pair, check_pair};
 
 Pair::Pair(Context &context, PolicyComponent &policy, FabricNode &fabric, LeaderlessNode &leaderless,
-	   Dns &dns)
+	   Dns &dns, Status &status)
     : context_(context), config_(context.config.of<PairConfig>()), policy_(policy.controller()),
       fabric_(fabric), leaderless_(leaderless),
       has_takeover_check_(fabric.has_any() && admits_vrrp(context.config.dataplane)),
-      relay_(context, fabric, dns)
+      relay_(context, fabric, dns), election_(context, policy_, status.monitor())
 {
+	if (config_.node == 0)
+		return;
+	own_.set_node(config_.node);
+	const auto settings = common_settings(context.config);
+	own_.mutable_settings()->insert(settings.begin(), settings.end());
+	leaderless_.set_pair_role(config_.node == 1, false);
 }
 
 Result<> Pair::start(Phase phase)
 {
 	if (phase == Phase::restore && has_takeover_check_) {
-		is_in_maintenance_ = context_.files.read(maintenance_path()).has_value();
+		is_in_maintenance_ = context_.files.read(maintenance_path(context_.config)).has_value();
 		const bool has_booted = context_.enforcer.generation() == 0;
 		if (has_booted || config_.node != 0)
 			after_start_.start(context_.clock.now(), has_booted ? TakeoverWait::link_timeout
 									    : TakeoverWait::restart_timeout);
+		if (config_.node != 0)
+			election_.start();
 		context_.loop.every(pair_update_period, [this] { update(); });
 	}
 	if (phase == Phase::serve && config_.node != 0)
@@ -55,50 +63,76 @@ Result<> Pair::start(Phase phase)
 // Flows that start while neuwerkd is stopped are not shared, so the peer takes over first.
 void Pair::stop()
 {
-	if (context_.startup.is_serving && peer_can_serve(relay_.status()))
+	is_handing_over_ = context_.startup.is_serving && peer_can_serve(relay_.status());
+	if (is_handing_over_)
 		(void)await_standby();
 	relay_.stop();
+	election_.stop();
 }
 
 void Pair::update()
 {
-	const Instant now = context_.clock.now();
-	if (config_.node != 0 && ports_ != policy_.facts()) {
-		ports_ = policy_.facts();
-		const bool is_active =
-			std::ranges::any_of(config_.inside_addresses, [this](const Address &each) {
-				return has_address(ports_, each);
-			});
-		if (std::exchange(is_active_, is_active) != is_active)
-			log::info(is_active ? "pair: this node is active" : "pair: this node is the standby");
-		after_link_change_.start(now, TakeoverWait::link_timeout);
-	}
-	relay_.set_state(is_active_, is_ready_, is_in_maintenance_);
-	if (!after_start_.is_waiting() && !after_link_change_.is_waiting())
+	if (config_.node != 0)
+		update_state();
+	if (!after_start_.is_waiting())
 		return;
-	missing_state_ = missing_state();
-	for (TakeoverWait *wait : {&after_start_, &after_link_change_})
-		wait->update(now, is_active_ || missing_state_.empty(),
-			     relay_.status().sharing.received_flows());
+	const PairStatus pair = relay_.status();
+	missing_state_ = missing_records();
+	if (missing_state_.empty() && config_.node != 0 && !pair.is_in_sync())
+		missing_state_ = "the flows of the peer";
+	after_start_.update(context_.clock.now(), own_.is_active() || missing_state_.empty(),
+			    pair.sharing.received_flows());
 }
 
-std::string Pair::missing_state() const
+void Pair::update_state()
+{
+	const PairStatus pair = relay_.status();
+	// These wait for the fabric's thread, so a pair that is in sync does without them.
+	const bool is_settled =
+		pair.is_in_sync() && pair.peer->policy() == own_.policy() && election_.has_state();
+	const bool is_peer_up = pair.peer || has_member_up(fabric_.links());
+	const bool was_active = own_.is_active();
+	const unsigned fault_weight = election_.fault_weight();
+	own_.set_is_in_maintenance(is_in_maintenance_);
+	election_.update({pair, is_peer_up, is_settled || missing_records().empty(),
+			  is_in_maintenance_ || is_handing_over_},
+			 own_);
+	if (election_.fault_weight() < fault_weight && !own_.is_active())
+		relay_.note_recovery();
+	if (own_.is_active() != was_active) {
+		log::info(was_active ? "pair: this node is the standby" : "pair: this node is active");
+		leaderless_.set_pair_role(config_.node == 1, own_.is_active());
+	}
+	// An older keepalived.conf follows /ready/dataplane instead of the priority.
+	const bool is_eligible =
+		own_.keepalived() == v1::PairState::OUTDATED
+			? is_dataplane_ready_
+			: own_.keepalived() == v1::PairState::RUNNING && election_.can_serve();
+	own_.set_is_ready(is_eligible && election_.has_state() && !is_in_maintenance_ &&
+			  !context_.startup.is_stopping);
+	relay_.set_state(own_);
+}
+
+std::string Pair::missing_records() const
 {
 	if (!context_.startup.is_serving)
 		return "the start of neuwerkd";
-	const auto links = fabric_.links().all();
-	if (std::ranges::none_of(links, [](const auto &link) {
-		    return std::ranges::count_if(link->members(), is_up) > 1;
-	    }))
+	if (!has_member_up(fabric_.links()))
 		return "an answer from the peer";
-	if (std::ranges::any_of(links, &Link::is_catching_up))
+	if (std::ranges::any_of(fabric_.links().all(), &Link::is_catching_up))
 		return "the blocks of the peer";
 	const auto records = leaderless_.status();
 	const PolicyStatus policy = policy_.status();
-	if (!is_replicated_ || policy.enforced_revision != policy.revision ||
+	const auto peer = relay_.status().peer;
+	const bool has_peer_policy = peer && !own_.policy().empty() && peer->policy() == own_.policy();
+	if (has_peer_policy)
+		return {};
+	// Two Raft members that differ may be in different clusters.
+	const bool differs = peer && !peer->policy().empty() && context_.config.cluster;
+	if (differs || !is_replicated_ || policy.enforced_revision != policy.revision ||
 	    (records && !records->has_fetched_all()))
 		return "the current policy";
-	return config_.node == 0 || relay_.status().is_in_sync() ? "" : "the flows of the peer";
+	return {};
 }
 
 void Pair::add_checks(Checks &checks) const
@@ -109,28 +143,29 @@ void Pair::add_checks(Checks &checks) const
 		context_.startup.is_serving && std::ranges::none_of(checks, [](const Check &check) {
 			return !check.ok && (check.name == "cluster" || check.name == "policy_replication");
 		});
-	const std::string waiting = "waiting for " + missing_state_;
 	checks.push_back({"takeover", !after_start_.is_waiting(),
-			  after_start_.is_waiting() ? waiting : "this node may take the gateway address"});
+			  after_start_.is_waiting() ? "waiting for " + missing_state_
+						    : "this node may take the gateway address"});
 	if (config_.node == 0)
 		return;
 	const PairStatus now = status_on_loop();
 	checks.push_back({.name = "pair",
-			  .ok = !is_in_maintenance_ && !after_link_change_.is_waiting(),
-			  .detail = now.summary() + (after_link_change_.is_waiting() ? "; " + waiting : ""),
+			  .ok = !is_in_maintenance_ && (own_.is_active() || election_.has_state()),
+			  .detail = now.summary(),
 			  .gating = false,
 			  .is_warning = !now.warnings().empty()});
-	is_ready_ = is_ready(dataplane_checks(checks));
+	is_dataplane_ready_ = is_ready(dataplane_checks(checks));
 }
 
 PairStatus Pair::status_on_loop() const
 {
 	PairStatus now = relay_.status();
 	now.own.set_is_in_maintenance(is_in_maintenance_);
-	for (const auto &addresses : {config_.inside_addresses, floating_outside_addresses(context_.config)})
-		for (const Address &address : addresses)
-			if (is_active_ && !has_address(ports_, address))
-				now.missing_address = format_address(address);
+	now.hears_master = election_.hears_master();
+	if (!own_.is_active() && !election_.has_state() && now.is_in_sync())
+		now.missing_records = missing_records();
+	if (own_.is_active())
+		now.missing_address = election_.missing_address();
 	return now;
 }
 
@@ -139,12 +174,12 @@ Result<PairStatus> Pair::status() const
 	if (config_.node == 0)
 		return fail(ErrorKind::not_found,
 			    "this node is in no pair: see `neuwerkctl pair setup --help`");
-	return context_.loop.call([this]() -> Result<PairStatus> { return status_on_loop(); });
-}
-
-std::string Pair::maintenance_path() const
-{
-	return context_.config.paths.state + "/pair-maintenance";
+	return context_.loop.call([this]() -> Result<PairStatus> {
+		PairStatus now = status_on_loop();
+		now.peer_setup = peer_setup_command(context_.config, policy_.facts());
+		now.peer_endpoint = format_endpoint({config_.sync_peer, PairConfig::fabric_port});
+		return now;
+	});
 }
 
 bool Pair::await_standby() const
@@ -154,6 +189,8 @@ bool Pair::await_standby() const
 		if (const PairStatus now = relay_.status();
 		    !now.own.is_active() && now.peer && now.peer->is_active())
 			return true;
+		else if (now.peer && !now.peer->is_ready() && is_handing_over_) // It is stopping too.
+			break;
 	return false;
 }
 
@@ -165,7 +202,7 @@ Result<> Pair::hand_over()
 	if (!peer_can_serve(*now))
 		return fail(ErrorKind::conflict, "the peer cannot take over: " + now->summary());
 	const std::lock_guard lock(maintenance_mutex_);
-	if (auto saved = write_whole(context_.files, maintenance_path(), ""); !saved)
+	if (auto saved = write_whole(context_.files, maintenance_path(context_.config), ""); !saved)
 		return saved;
 	is_in_maintenance_ = true;
 	if (await_standby())
@@ -177,7 +214,7 @@ Result<> Pair::hand_over()
 Result<> Pair::resume()
 {
 	const std::lock_guard lock(maintenance_mutex_);
-	return context_.files.remove(maintenance_path())
+	return context_.files.remove(maintenance_path(context_.config))
 		.and_then([this] { return context_.files.sync_directory(context_.config.paths.state); })
 		.map([this] { is_in_maintenance_ = false; });
 }

@@ -4,6 +4,7 @@
 // This is the last component, so it hands over before any other one stops.
 #pragma once
 
+#include "features/pair/election.h"
 #include "features/pair/flow_relay.h"
 #include "features/pair/takeover_wait.h"
 #include "features/status/status.h"
@@ -12,11 +13,11 @@ namespace neuwerk::daemon {
 
 class Pair final : public Component {
 public:
-	using Dependencies = Needs<PolicyComponent, FabricNode, LeaderlessNode, Dns>;
+	using Dependencies = Needs<PolicyComponent, FabricNode, LeaderlessNode, Dns, Status>;
 	static const ConfigSection config_section;
 
 	Pair(Context &context, PolicyComponent &policy, FabricNode &fabric, LeaderlessNode &leaderless,
-	     Dns &dns);
+	     Dns &dns, Status &status);
 
 	[[nodiscard]] Result<> start(Phase phase) override;
 	void stop() override;
@@ -31,27 +32,28 @@ public:
 
 private:
 	void update();
-	[[nodiscard]] std::string missing_state() const; // empty: this node has all of it
+	void update_state();
+	[[nodiscard]] std::string missing_records() const; // empty: this node has those of its peers
 	[[nodiscard]] PairStatus status_on_loop() const;
 	[[nodiscard]] bool await_standby() const;
-	[[nodiscard]] std::string maintenance_path() const;
 
 	Context &context_;
 	const PairConfig &config_;
 	const PolicyController &policy_;
 	FabricNode &fabric_;
-	const LeaderlessNode &leaderless_;
+	LeaderlessNode &leaderless_;
 	const bool has_takeover_check_;
 	FlowRelay relay_;
 	std::mutex maintenance_mutex_; // for its file
-	std::atomic<bool> is_in_maintenance_ = false;
+	std::atomic<bool> is_in_maintenance_ = false, is_handing_over_ = false;
 
 	// Only the control thread uses these.
-	TakeoverWait after_start_, after_link_change_;
-	Facts ports_;
+	TakeoverWait after_start_;
+	v1::PairState own_;
 	std::string missing_state_ = "the start of neuwerkd";
-	bool is_active_ = false;
-	mutable bool is_ready_ = false, is_replicated_ = false; // at the last evaluation of the checks
+	// At the last evaluation of the checks.
+	mutable bool is_dataplane_ready_ = false, is_replicated_ = false;
+	Election election_;
 };
 
 void add_pair_routes(api::Routes &routes, Pair &pair);

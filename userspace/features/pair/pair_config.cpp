@@ -2,7 +2,9 @@
 #include "features/pair/pair_config.h"
 
 #include "base/text.h"
+#include "controller/host/host.h"
 #include "features/dns/dns_config.h"
+#include "features/pair/address_check.h"
 
 #include <netinet/in.h>
 
@@ -12,7 +14,10 @@ namespace {
 
 using dataplane::HostService;
 
-constexpr std::size_t virtual_address_limit_count = NW_EXTERNAL_LIMIT;
+// Each port can have an IPv4 and an IPv6 address, and all share a link-local one.
+constexpr std::size_t inside_address_limit_count = 2 * NW_PORT_LIMIT + 1;
+constexpr std::size_t outside_address_limit_count = std::size_t{2} * NW_EXTERNAL_LIMIT;
+constexpr std::size_t member_limit_count = NW_HOST_SOURCE_LIMIT - 1;
 
 Result<Address> parse_unicast(const std::string &written)
 {
@@ -50,10 +55,11 @@ void read_pair_keys(ConfigReader &section, PairConfig &out)
 			return {};
 		});
 	};
-	section.scalars("inside_addresses", virtual_address_limit_count,
+	section.scalars("inside_addresses", inside_address_limit_count,
 			std::bind_front(add, &out.inside_addresses));
-	section.scalars("outside_addresses", virtual_address_limit_count,
+	section.scalars("outside_addresses", outside_address_limit_count,
 			std::bind_front(add, &out.outside_addresses));
+	section.scalars("members", member_limit_count, std::bind_front(add, &out.members));
 }
 
 void imply_nat(const PairConfig &pair, DataplaneConfig &dataplane)
@@ -62,7 +68,12 @@ void imply_nat(const PairConfig &pair, DataplaneConfig &dataplane)
 	dataplane.nat.pair_node = pair.node;
 	if (dataplane.snat_mode != NW_SNAT_AUTO)
 		return;
-	const auto first = std::ranges::find_if(pair.outside_addresses, &Address::is_ipv4);
+	const auto first = std::ranges::find_if(pair.outside_addresses, [&](const Address &address) {
+		return address.is_ipv4() &&
+		       std::ranges::none_of(dataplane.uplinks, [&](const UplinkNat &uplink) {
+			       return std::ranges::count(uplink.addresses, address) != 0;
+		       });
+	});
 	if (first == pair.outside_addresses.end())
 		return;
 	dataplane.snat_mode = NW_SNAT_STATIC;
@@ -108,11 +119,12 @@ void imply_host_services(const PairConfig &pair, DataplaneConfig &dataplane)
 	// forwarded.
 	if (outside_port(dataplane).side == NW_SIDE_OUTSIDE)
 		admit({.protocol = HostService::vrrp, .side = NW_SIDE_OUTSIDE});
+	std::vector<Network> members = only(pair.sync_peer);
+	for (const Address &member : pair.members)
+		members.push_back(only(member).front());
 	if (pair.fabric == PairConfig::default_fabric && (pair.sync_peer.is_ipv4() || dataplane.ipv6))
 		for (const std::uint8_t protocol : {IPPROTO_TCP, IPPROTO_UDP})
-			admit({.protocol = protocol,
-			       .port = PairConfig::fabric_port,
-			       .sources = only(pair.sync_peer)});
+			admit({.protocol = protocol, .port = PairConfig::fabric_port, .sources = members});
 }
 
 // Empty: there is none.
@@ -177,8 +189,29 @@ void explain_pair(ConfigPage &page, const Config &config)
 	page.line("pair.sync_peer", yaml_scalar(format_address(pair.sync_peer)));
 	page.line("pair.inside_addresses", address_list(pair.inside_addresses));
 	page.line("pair.outside_addresses", address_list(pair.outside_addresses));
+	page.line("pair.members", address_list(pair.members));
 	page.line("pair.router_id", text(pair.router_id));
 	page.line("pair.fabric", yaml_scalar(pair.fabric));
+}
+
+Result<> check_pair(const Config &config)
+{
+	const auto ports = facts_of(config.dataplane);
+	if (config.of<PairConfig>().node == 0 || !ports)
+		return {};
+	return check_pair_addresses(config, *ports).map_error([](const Error &error) {
+		return Error{error.kind, "pair: " + error.what};
+	});
+}
+
+std::string maintenance_path(const Config &config)
+{
+	return config.paths.state + "/pair-maintenance";
+}
+
+std::string common_policy_path(const Config &config)
+{
+	return config.paths.state + "/pair-policy";
 }
 
 std::vector<Address> floating_outside_addresses(const Config &config)

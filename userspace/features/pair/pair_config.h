@@ -12,6 +12,7 @@ struct PairConfig {
 	std::uint32_t node = 0; // 0: this node is in no pair
 	Address peer, sync_peer;
 	std::vector<Address> inside_addresses, outside_addresses;
+	std::vector<Address> members; // further ones of the fabric, which take no addresses
 	std::uint32_t router_id = 77;
 	std::string fabric;
 };
@@ -19,6 +20,10 @@ struct PairConfig {
 // Also adds the settings that a pair implies.
 void read_pair(ConfigReader &top, Config &config);
 void explain_pair(ConfigPage &page, const Config &config);
+[[nodiscard]] Result<> check_pair(const Config &config); // against the ports of this host
+
+[[nodiscard]] std::string maintenance_path(const Config &config);
+[[nodiscard]] std::string common_policy_path(const Config &config);
 
 // Returns pair.outside_addresses and all external addresses.
 [[nodiscard]] std::vector<Address> floating_outside_addresses(const Config &config);

@@ -7,12 +7,16 @@ namespace {
 
 constexpr api::Schema pair_node_schema{"PairNode",
 				       R"({"type": "object", "properties": {"node": {"type": "integer"},
-"role": {"type": "string", "enum": ["active", "standby"]}, "ready": {"type": "boolean"}, "maintenance": {"type": "boolean"}}})"};
+"role": {"type": "string", "enum": ["active", "standby"]}, "ready": {"type": "boolean"}, "maintenance": {"type": "boolean"},
+"keepalived": {"type": "string", "enum": ["running", "outdated", "silent", "unknown"]}, "priority": {"type": "integer"},
+"faults": {"type": "array", "items": {"type": "string"}}}})"};
 constexpr std::string_view pair_schema =
 	R"({"type": "object", "properties": {"self": {"$ref": "#/components/schemas/PairNode"},
 "peer": {"anyOf": [{"$ref": "#/components/schemas/PairNode"}, {"type": "null"}]}, "in_sync": {"type": "boolean"},
 "lag_ms": {"type": "integer"}, "sent_flows": {"type": "integer"}, "received_flows": {"type": "integer"},
-"refused_flows": {"type": "integer"}, "differences": {"type": "array", "items": {"type": "string"}},
+"refused_flows": {"type": "integer"}, "peer_endpoint": {"type": "string"},
+"peer_setup": {"type": "string", "description": "the command that sets up a replacement of the peer"},
+"differences": {"type": "array", "items": {"type": "string"}},
 "warnings": {"type": "array", "items": {"type": "string"}}}})";
 
 } // namespace

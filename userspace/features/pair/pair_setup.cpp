@@ -2,26 +2,19 @@
 #include "features/pair/pair_setup.h"
 
 #include "base/crypto/crypto.h"
-#include "base/saved_text.h"
-#include "base/spelling.h"
 #include "base/text.h"
 #include "cluster/fabric/keys.h"
 #include "controller/host/host.h"
+#include "controller/modes/fabric/discovery.h"
+#include "features/pair/address_check.h"
+#include "features/pair/floating_layout.h"
 #include "features/pair/keepalived_config.h"
 #include "features/pair/pair_config.h"
-
-#include <sys/stat.h>
-
-#include <sstream>
+#include "features/pair/planned_files.h"
 
 namespace neuwerk::daemon {
 
 namespace {
-
-struct PlannedFile {
-	std::string path, content;
-	mode_t mode = 0644; // of a new file
-};
 
 std::string pair_keys(const PairSetup &options)
 {
@@ -37,17 +30,45 @@ std::string pair_keys(const PairSetup &options)
 	add("inside_addresses", options.inside_addresses, list);
 	add("outside_addresses", options.outside_addresses, list);
 	add("router_id", options.router_id, yaml_scalar);
+	add("fabric", options.fabric, yaml_scalar);
+	add("members", options.members, list);
 	return keys;
 }
 
-Result<std::string> read_saved_text(Files &files, const std::string &path)
+std::vector<std::string> address_words(const std::vector<Address> &addresses)
 {
-	return files.read(path).and_then([](const std::string &bytes) {
-		std::string converted;
-		return utf8_of(bytes, converted).map([](std::string_view content) {
-			return std::string(content);
-		});
-	});
+	std::vector<std::string> words;
+	std::ranges::transform(addresses, std::back_inserter(words), format_address);
+	return words;
+}
+
+// Returns the options that write this section.
+PairSetup options_of(const PairConfig &pair)
+{
+	return {.node = text(pair.node),
+		.peer = format_address(pair.peer),
+		.sync_peer = pair.sync_peer == pair.peer ? "" : format_address(pair.sync_peer),
+		.router_id = pair.router_id == PairConfig().router_id ? "" : text(pair.router_id),
+		.inside_addresses = address_words(pair.inside_addresses),
+		.outside_addresses = address_words(pair.outside_addresses),
+		.members = address_words(pair.members),
+		.fabric = pair.fabric == PairConfig::default_fabric ? "" : pair.fabric};
+}
+
+// The members of the present section stay. So do its other keys, if the options only add members.
+PairSetup section_options(PairSetup options, const Result<Config> &present)
+{
+	const std::vector<std::string> added = std::exchange(options.members, {});
+	const bool has_keys = !pair_keys(options).empty();
+	if (present && present->of<PairConfig>().node != 0 && (has_keys || !added.empty())) {
+		const PairSetup before = options_of(present->of<PairConfig>());
+		options = has_keys ? options : before;
+		options.members = before.members;
+	}
+	for (const std::string &member : added)
+		if (std::ranges::count(options.members, member) == 0)
+			options.members.push_back(member);
+	return options;
 }
 
 Result<std::string> key_of_pair(Files &files, const std::string &path, const PairSetup &options,
@@ -74,7 +95,9 @@ Result<std::vector<PlannedFile>> plan_pair_files(Files &files, const Config &con
 			      "--outside-address");
 	const auto keepalived = find_listeners(config).and_then([&](const Listeners &listeners) {
 		return facts_of(config.dataplane).and_then([&](const Facts &ports) {
-			return keepalived_config(config, ports, listeners.metrics);
+			return check_pair_addresses(config, ports).and_then([&] {
+				return keepalived_config(config, ports, listeners.metrics);
+			});
 		});
 	});
 	if (!keepalived)
@@ -93,46 +116,49 @@ Result<std::vector<PlannedFile>> plan_pair_files(Files &files, const Config &con
 	});
 }
 
-Result<std::string> write_planned(Files &files, const PlannedFile &file)
-{
-	const auto old = files.read(file.path);
-	if (old == file.content)
-		return file.path + " is up to date\n";
-	struct stat before = {};
-	const mode_t mode = stat(file.path.c_str(), &before) == 0 ? before.st_mode & file.mode : file.mode;
-	return (old ? write_whole(files, file.path + ".before-pair", *old)
-		    : make_directories(directory_of(file.path)))
-		.and_then([&] { return write_whole(files, file.path, file.content, mode); })
-		.map([&] { return file.path + " is written\n"; });
-}
-
 } // namespace
 
 std::string with_pair_section(std::string_view yaml, const PairSetup &options)
 {
-	std::string out, section = "pair:\n" + pair_keys(options);
-	std::istringstream lines{std::string(yaml)};
-	bool is_in_section = false;
-	for (std::string line; std::getline(lines, line);) {
-		const bool is_remark = is_blank(line) || line.starts_with('#');
-		if (!is_remark && !line.starts_with(' '))
-			is_in_section = line.starts_with("pair:");
-		out += is_in_section && !is_remark ? std::exchange(section, "") : line + '\n';
+	return replace_pair_section(yaml, "pair:\n" + pair_keys(options));
+}
+
+std::string peer_setup_command(const Config &config, const Facts &ports)
+{
+	const auto &pair = config.of<PairConfig>();
+	const PairSetup own = options_of(pair);
+	std::string line = text("neuwerkctl pair setup --node ", 3 - pair.node, " --peer ");
+	std::string own_address = "ADDRESS";
+	if (const auto port = inside_port_of(pair.peer, config.dataplane, ports))
+		for (const PortAddress &each : permanent_addresses(ports[*port]))
+			if (each.network().contains(pair.peer))
+				own_address = format_address(each.address);
+	line += own_address;
+	if (!own.sync_peer.empty()) {
+		const auto source = source_towards({pair.sync_peer, PairConfig::fabric_port});
+		line += " --sync-peer " + (source ? format_address(*source) : "ADDRESS");
 	}
-	return out + section;
+	for (const auto &[option, values] : {std::pair{" --inside-address ", &own.inside_addresses},
+					     {" --outside-address ", &own.outside_addresses},
+					     {" --member ", &own.members}})
+		for (const std::string &value : *values)
+			line += option + value;
+	return text(line, own.router_id.empty() ? "" : " --router-id ", own.router_id,
+		    own.fabric.empty() ? " --key-file pair.key" : "");
 }
 
 Result<std::string> set_up_pair(Files &files, const std::string &config_path, const PairSetup &options,
 				ConfigSections sections)
 {
-	const bool edits = !pair_keys(options).empty();
+	const auto present = read_config(files, config_path, {}, sections);
+	const PairSetup section = section_options(options, present);
+	const bool edits = !pair_keys(section).empty();
 	const auto yaml = read_saved_text(files, config_path).map([&](const std::string &old) {
-		return edits ? with_pair_section(old, options) : old;
+		return edits ? with_pair_section(old, section) : old;
 	});
 	const auto config = yaml.and_then(
 		[&](const std::string &content) { return parse_config(content, {}, sections); });
-	if (!config && !config.error().what.starts_with("pair") &&
-	    read_config(files, config_path, {}, sections))
+	if (!config && !config.error().what.starts_with("pair") && present)
 		return refuse(config_path + " is not block-style YAML: add the section `pair` yourself, and "
 					    "repeat the command without its keys");
 	auto plan = config.and_then(
@@ -141,18 +167,21 @@ Result<std::string> set_up_pair(Files &files, const std::string &config_path, co
 		return fail(plan.error().kind, "nothing was changed: " + plan.error().what);
 	if (edits)
 		plan->push_back({config_path, *yaml});
-	std::string report;
-	for (const PlannedFile &file : *plan) {
-		const auto line = write_planned(files, file);
-		if (!line)
-			return fail(line.error().kind,
-				    line.error().what + "; repeat the command to write the remaining files");
-		report += *line;
-	}
-	if (config->gossip.records_fabric == PairConfig::default_fabric)
-		report += "The nodes share their accounts and policy. If both have a policy, the newer one "
-			  "applies.\n";
-	return report + "Next: systemctl enable keepalived && systemctl restart neuwerkd keepalived\n";
+	const auto warnings = survey_pair_addresses(*config, facts_of(config->dataplane).value_or(Facts()));
+	return write_files(files, *plan).map([&](std::string report) {
+		for (const std::string &warning : warnings)
+			report += text("warning: ", warning, '\n');
+		if (!edits)
+			return report + "Next: systemctl restart keepalived, and neuwerkd too if config.yaml "
+					"has changed\n";
+		if (config->gossip.records_fabric == PairConfig::default_fabric)
+			report += "The nodes share their accounts and policy. If both have a policy, that of "
+				  "a running "
+				  "pair stays, or else that of node 1. `neuwerkctl policy history` keeps the "
+				  "other.\n";
+		return report +
+		       "Next: systemctl enable keepalived && systemctl restart neuwerkd keepalived\n";
+	});
 }
 
 } // namespace neuwerk::daemon

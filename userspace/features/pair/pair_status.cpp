@@ -17,12 +17,67 @@ const char *role_of(const v1::PairState &node)
 	return node.is_active() ? "active" : "standby";
 }
 
+const char *keepalived_of(const v1::PairState &node)
+{
+	switch (node.keepalived()) {
+	case v1::PairState::RUNNING:
+		return "running";
+	case v1::PairState::OUTDATED:
+		return "outdated";
+	case v1::PairState::SILENT:
+		return "silent";
+	default:
+		return "unknown";
+	}
+}
+
 boost::json::value node_json(const v1::PairState &node)
 {
+	boost::json::array faults;
+	for (const std::string &fault : node.faults())
+		faults.emplace_back(printable(fault));
 	return {{"node", node.node()},
 		{"role", role_of(node)},
 		{"ready", node.is_ready()},
-		{"maintenance", node.is_in_maintenance()}};
+		{"maintenance", node.is_in_maintenance()},
+		{"keepalived", keepalived_of(node)},
+		{"priority", node.priority()},
+		{"faults", std::move(faults)}};
+}
+
+void add_node_warnings(const v1::PairState &node, bool is_own, std::vector<std::string> &all)
+{
+	const char *who = is_own ? "this node" : "the peer", *where = is_own ? "" : " there";
+	const std::size_t count = all.size();
+	if (node.keepalived() == v1::PairState::SILENT)
+		all.push_back(text("keepalived is stopped or silent on ", who,
+				   ", so a failover to it is slow or does not happen: run `systemctl restart "
+				   "keepalived`",
+				   where));
+	if (node.is_in_maintenance())
+		all.emplace_back(is_own ? "this node is in maintenance until `neuwerkctl pair resume`"
+					: "the peer is in maintenance");
+	for (const std::string &fault : node.faults())
+		all.push_back(text(who, " has a lower rank: ", printable(fault)));
+	if (!is_own && !node.is_ready() && all.size() == count)
+		all.emplace_back("the peer is not ready: run `neuwerkctl status` there");
+	if (node.keepalived() == v1::PairState::OUTDATED)
+		all.push_back(
+			text("the keepalived configuration of ", who,
+			     " is out of date: run `neuwerkctl pair setup && systemctl restart keepalived`",
+			     where));
+}
+
+std::string cause_of_lag(const PairStatus &status)
+{
+	if (!status.fault.empty())
+		return printable(status.fault) + (status.hears_master ? " (the peer answers VRRP)" : "");
+	if (!status.peer)
+		return "the peer has sent nothing yet: run `neuwerkctl pair status` there";
+	if (!status.sharing.has_peer_flows())
+		return text("the flows of the peer are being copied (", status.sharing.received_flows(),
+			    " so far)");
+	return text("the peer is ", status.sharing.lag_ms(), " ms behind");
 }
 
 } // namespace
@@ -50,22 +105,20 @@ std::vector<std::string> PairStatus::warnings() const
 {
 	std::vector<std::string> all = differences();
 	if (!is_in_sync())
-		all.push_back("flows are not in sync: " +
-			      (fault.empty() ? "the copy is incomplete" : printable(fault)));
+		all.push_back("flows are not in sync: " + cause_of_lag(*this));
 	if (peer && peer->is_active() == own.is_active())
 		all.emplace_back(own.is_active() ? "both nodes are active: VRRP does not pass between them"
 						 : "no node is active: check that keepalived runs");
-	if (own.is_in_maintenance())
-		all.emplace_back("this node is in maintenance until `neuwerkctl pair resume`");
-	if (peer && !peer->is_ready())
-		all.emplace_back(peer->is_in_maintenance()
-					 ? "the peer is in maintenance"
-					 : "the peer is not ready: run `neuwerkctl status` there");
+	if (!missing_records.empty())
+		all.push_back("this node takes over only if the peer fails, because it lacks " +
+			      missing_records);
+	add_node_warnings(own, true, all);
+	if (peer)
+		add_node_warnings(*peer, false, all);
 	if (has_recent_refusals)
 		all.push_back("a flow of the peer was refused, because " + sharing.last_refusal());
 	if (!missing_address.empty())
-		all.push_back(text("keepalived has not added ", missing_address,
-				   ": run `neuwerkctl pair setup`, and reload keepalived"));
+		all.push_back(text("this node is active, but lacks the floating address ", missing_address));
 	return all;
 }
 
@@ -90,6 +143,8 @@ std::string PairStatus::json() const
 				    {"sent_flows", sharing.sent_flows()},
 				    {"received_flows", sharing.received_flows()},
 				    {"refused_flows", sharing.refused_flows()},
+				    {"peer_endpoint", peer_endpoint},
+				    {"peer_setup", peer_setup},
 				    {"differences", boost::json::value_from(differences())},
 				    {"warnings", boost::json::value_from(warnings())}});
 }
@@ -102,6 +157,12 @@ void PairStatus::add_metrics(MetricsPage &page) const
 		   "Active nodes that this node knows of");
 	page.gauge("pair_peer_ready", peer && peer->is_ready() ? 1 : 0,
 		   "1 while the peer can be the active node");
+	page.gauge("pair_keepalived_up", own.keepalived() == v1::PairState::SILENT ? 0 : 1,
+		   "0 while keepalived on this node is stopped or silent");
+	page.gauge("pair_peer_keepalived_up", peer && peer->keepalived() == v1::PairState::SILENT ? 0 : 1,
+		   "0 while the peer reports the same of its keepalived");
+	page.gauge("pair_priority", own.priority(), "VRRP priority of this node");
+	page.gauge("pair_faults", own.faults_size(), "Faults that lower the priority of this node");
 	page.gauge("pair_in_sync", is_in_sync() ? 1 : 0, "1 while each node has the flows of the other");
 	page.gauge("pair_lag_seconds", static_cast<double>(sharing.lag_ms()) / 1000,
 		   "Time since the peer last had all flows of this node");

@@ -18,6 +18,10 @@ struct PairStatus {
 	std::string fault; // why the last batch was not delivered
 	bool has_recent_refusals = false;
 	std::string missing_address; // a floating address that the active node lacks
+	std::string missing_records; // what the standby waits for beside the flows
+	bool hears_master = false;   // VRRP from the peer
+	std::string peer_endpoint;   // in the fabric
+	std::string peer_setup;      // the command that sets up a replacement of the peer
 
 	[[nodiscard]] bool is_in_sync() const;
 	[[nodiscard]] std::vector<std::string> differences() const;

@@ -2,6 +2,8 @@
 #include "features/pair/pair.h"
 
 #include "controller/config/proxy_ports.h"
+#include "controller/host/fake_routes.h"
+#include "features/pair/address_check.h"
 #include "features/pair/keepalived_config.h"
 #include "features/pair/pair_setup.h"
 
@@ -21,14 +23,31 @@ const PairSetup first{.node = "1",
 		      .outside_addresses = {"203.0.113.100"}};
 const std::array sections{&Pair::config_section};
 
-// Returns keepalived.conf, or the error.
-std::string generate(const PairSetup &options)
+DataPortState working_port(const char *interface, std::uint32_t index, const char *address)
 {
-	const Facts ports{{.interface = "eth1", .addresses = {{*parse_address("10.0.0.251"), 24, true}}},
-			  {.interface = "eth0", .addresses = {{*parse_address("203.0.113.1"), 24, true}}}};
-	const auto file = parse_config(with_pair_section(two_ports, options), {}, sections)
+	return {.interface = interface,
+		.index = index,
+		.up = true,
+		.has_xdp = true,
+		.addresses = {{*parse_address(address), 24, true}}};
+}
+
+Facts pair_ports()
+{
+	Facts ports{working_port("eth1", 2, "10.0.0.251"), working_port("eth0", 3, "203.0.113.1")};
+	ports[1].gateway = *parse_address("203.0.113.9");
+	return ports;
+}
+
+// Returns keepalived.conf, or the error.
+std::string generate(const PairSetup &options, const std::string &yaml = two_ports,
+		     const Facts &ports = pair_ports())
+{
+	const auto file = parse_config(with_pair_section(yaml, options), {}, sections)
 				  .and_then([&](const Config &config) {
-					  return keepalived_config(config, ports, {Address(), 8080});
+					  return check_pair_addresses(config, ports).and_then([&] {
+						  return keepalived_config(config, ports, {Address(), 8080});
+					  });
 				  });
 	return file ? *file : file.error().what;
 }
@@ -79,13 +98,55 @@ TEST_CASE("the setup names a typing error")
 	says(&PairSetup::peer, "10.0.1.252", "in no network of an inside port");
 	says(&PairSetup::peer, "10.0.0.252\n  router_id: 5", "pair.peer: ");
 	says(&PairSetup::inside_addresses, "10.0.0.251", "give the port another one first");
+	says(&PairSetup::inside_addresses, "10.0.0.255", "the broadcast address of 10.0.0.0/24");
+	says(&PairSetup::peer, "10.0.0.0", "the network address");
+	says(&PairSetup::sync_peer, "203.0.113.1", "this node's own address on eth0");
+	says(&PairSetup::outside_addresses, "203.0.113.9", "the upstream router on eth0");
+	says(&PairSetup::outside_addresses, "10.0.0.100", "in the inside network of eth1");
 	says(&PairSetup::outside_addresses, "224.0.0.18", "not a valid unicast address");
 	says(&PairSetup::outside_addresses, "2001:db8::1", "needs an IPv4 address");
 }
 
+TEST_CASE("each uplink gets its own floating address, and VRRP runs on no other inside network")
+{
+	const std::string yaml = "version: 1\ndataplane:\n  ports: [{interface: eth1, side: inside}, "
+				 "{interface: eth0, side: outside}, {interface: guest, side: inside}, "
+				 "{interface: lte, side: outside, snat: 192.0.2.100}]\n";
+	Facts ports = pair_ports();
+	ports.insert(ports.end(),
+		     {working_port("guest", 4, "10.0.1.251"), working_port("lte", 5, "192.0.2.1")});
+	PairSetup options = first;
+	options.inside_addresses.emplace_back("10.0.1.1");
+	options.outside_addresses = {"192.0.2.100", "203.0.113.100"};
+	const std::string file = generate(options, yaml, ports);
+	for (const char *line : {"10.0.1.1/32 dev guest", "192.0.2.100/32 dev lte",
+				 "203.0.113.100/32 dev eth0", "interface lte"})
+		CHECK_MESSAGE(file.find(line) != std::string::npos, file);
+	CHECK(file.find("interface guest") == std::string::npos);
+	options.outside_addresses = {"192.0.2.101"};
+	CHECK(generate(options, yaml, ports).ends_with("set `snat: 192.0.2.101` on the port lte"));
+}
+
+TEST_CASE("a floating address does not hide a lost address, and a lost route counts too")
+{
+	const Config config = parse_config(with_pair_section(two_ports, first), {}, sections).value();
+	Facts ports = pair_ports();
+	FakeRoutes routes;
+	CHECK(link_faults_of(config, ports).weight == 0);
+	CHECK(probed_faults_of(config, ports, routes, {}).causes ==
+	      std::vector<std::string>{"no route through eth0"});
+	routes.defaults[3] = ports[1].gateway;
+	CHECK(probed_faults_of(config, ports, routes, {{"storage", false, "full"}}).weight == 0);
+	CHECK(probed_faults_of(config, ports, routes, {{"next_hop", false, "silent"}}).weight ==
+	      Rank::cannot_serve);
+	ports[0].former_addresses =
+		std::exchange(ports[0].addresses, {{*parse_address("10.0.0.1"), 32, true}});
+	CHECK(link_faults_of(config, ports).weight > Rank::cannot_serve);
+}
+
 TEST_CASE("only the virtual addresses of keepalived float")
 {
-	CHECK(virtual_addresses_in(generate(first)).size() == 2);
+	CHECK(virtual_addresses_in(generate(first)).size() == 3); // with the marker
 	CHECK(virtual_addresses_in("virtual_ipaddress {\n# 10.0.0.1\n10.0.0.2/24 dev a ! "
 				   "10.0.0.3\n}\nunicast_src_ip 10.0.0.4") ==
 	      std::vector{*parse_address("10.0.0.2")});

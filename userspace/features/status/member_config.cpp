@@ -80,10 +80,33 @@ std::string fabric_use_lines(const GossipConfig &own)
 	return own.zone.empty() ? lines : text(lines, "server: {zone: ", yaml_scalar(own.zone), "}\n");
 }
 
+// A data port admits the fabric only from the sources of its host service.
+std::string admission_advice(const Config &config, const FabricConfig &fabric, const Address &address)
+{
+	bool is_restricted = false;
+	for (const dataplane::HostService &service : config.dataplane.host_services) {
+		if (!fabric.bind || service.port != fabric.bind->port)
+			continue;
+		if (service.sources.empty() || std::ranges::any_of(service.sources, [&](const Network &each) {
+			    return each.contains(address);
+		    }))
+			return {};
+		is_restricted = true;
+	}
+	if (!is_restricted)
+		return {};
+	if (config.gossip.merges_records && fabric.name == "pair")
+		return text("# First run this on both nodes of the pair, one after the other:\n"
+			    "#   neuwerkctl pair setup --member ",
+			    format_address(address), " && systemctl restart neuwerkd\n");
+	return text("# First add ", format_address(address), " to the sources of port ", fabric.bind->port,
+		    " in dataplane.host_services on each member.\n");
+}
+
 Result<std::string> member_config(const api::Services &services, const Config &config, const Links &links,
 				  const Address &address)
 {
-	std::string lines;
+	std::string lines, advice;
 	if (config.cluster && services.cluster) {
 		const auto state = services.cluster->state();
 		if (!state)
@@ -96,10 +119,11 @@ Result<std::string> member_config(const api::Services &services, const Config &c
 	for (const auto &link : links.all()) {
 		if (const auto running = link->service(); !running)
 			return tl::unexpected(running.error());
+		advice += admission_advice(config, link->config(), address);
 		lines += fabric_member_lines(*link, link->config().name == config.gossip.records_fabric,
 					     address);
 	}
-	return text("# Add these lines to config.yaml on ", format_address(address), ".\n", lines,
+	return text(advice, "# Add these lines to config.yaml on ", format_address(address), ".\n", lines,
 		    fabric_use_lines(config.gossip));
 }
 

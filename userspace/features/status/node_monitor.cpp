@@ -305,6 +305,8 @@ void NodeMonitor::on_event(const dataplane::TrafficEvent &event, std::uint64_t c
 
 api::Response NodeMonitor::answer_http(const std::string &path)
 {
+	if (auto answer = on_http ? on_http(path) : std::nullopt)
+		return std::move(*answer);
 	if (path == "/health")
 		return {.body = R"({"status":"ok"})"};
 	if (path == "/metrics")

@@ -133,6 +133,8 @@ public:
 
 	// /health, /ready, /metrics; 404 for the rest.
 	[[nodiscard]] api::Response answer_http(const std::string &path);
+	// Sees each path before answer_http() does, and may answer it. Set it before a listener opens.
+	std::function<std::optional<api::Response>(const std::string &path)> on_http;
 
 	// Counts started and ended flows, and warns of throttling. Safe from every thread.
 	void on_event(const dataplane::TrafficEvent &event, std::uint64_t count = 1);

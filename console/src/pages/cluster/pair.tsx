@@ -1,16 +1,20 @@
 // Shows the roles and the lag of a failover pair, and starts or ends the maintenance of this node.
 import { write } from "../../lib/api";
 import { exact } from "../../lib/format";
+import { useGet } from "../../lib/resource";
 import { isAdmin } from "../../lib/session";
 import { FormButton } from "../../ui/dialog";
 import { ActionButton } from "../../ui/form";
 import { Badge, Card, Properties } from "../../ui/layout";
+import { Headline } from "../../ui/states";
 
 interface PairNode {
 	node: number;
 	role: string;
 	ready: boolean;
 	maintenance: boolean;
+	keepalived: string;
+	priority: number;
 }
 export interface Pair {
 	self: PairNode;
@@ -18,16 +22,35 @@ export interface Pair {
 	in_sync: boolean;
 	lag_ms: number;
 	differences: string[];
+	warnings: string[];
+	peer_setup: string;
 }
 
-const roleOf = ({ node, role, ready, maintenance }: PairNode) => (
+const roleOf = ({ node, role, ready, maintenance, keepalived }: PairNode) => (
 	<>
 		Node {node} <Badge tone={role === "active" ? "good" : "info"}>{role}</Badge>{" "}
-		{(maintenance || !ready) && <Badge tone="warn">{maintenance ? "in maintenance" : "not ready"}</Badge>}
+		{(maintenance || !ready) && <Badge tone="warn">{maintenance ? "in maintenance" : "not ready"}</Badge>}{" "}
+		{(keepalived === "silent" || keepalived === "outdated") && <Badge tone="warn">keepalived is {keepalived}</Badge>}
 	</>
 );
 
-export function PairCard({ self, peer, in_sync, lag_ms, differences }: Pair) {
+/** Shows the role on the overview. */
+export function PairSummary() {
+	const pair = useGet<Pair>("pair", 2000).data;
+	if (!pair) return null;
+	const [warning] = pair.warnings;
+	return (
+		<div class="card">
+			<Headline tone={warning ? "warn" : "good"} title={`This node is ${pair.self.role === "active" ? "active" : "the standby"}`}>
+				<p>
+					Node {pair.self.node} of a <a href="/cluster-info">failover pair</a>: {warning ?? "in sync with its peer"}
+				</p>
+			</Headline>
+		</div>
+	);
+}
+
+export function PairCard({ self, peer, in_sync, lag_ms, differences, peer_setup }: Pair) {
 	const action = self.maintenance ? (
 		<ActionButton action={() => write("POST", "pair/resume")}>End maintenance</ActionButton>
 	) : (
@@ -42,8 +65,10 @@ export function PairCard({ self, peer, in_sync, lag_ms, differences }: Pair) {
 					"This node": roleOf(self),
 					Peer: peer ? roleOf(peer) : <Badge tone="bad">unreachable</Badge>,
 					Flows: <Badge tone={in_sync ? "good" : "warn"}>{in_sync ? "in sync" : "not in sync"}</Badge>,
+					Priority: `${self.priority}${peer?.priority ? `, peer ${peer.priority}` : ""}`,
 					Lag: `${exact(lag_ms)} ms`,
 					"Differing settings": peer && exact(differences.length),
+					"To replace the peer": !peer && <code>{peer_setup}</code>,
 				}}
 			/>
 		</Card>

@@ -10,6 +10,7 @@ import { Card, Page, Stat, Time } from "../../ui/layout";
 import { Empty, Headline, Loaded } from "../../ui/states";
 import { UserName } from "../../ui/user_name";
 import { ClusterSummary } from "../cluster/cluster_info";
+import { PairSummary } from "../cluster/pair";
 import type { OwnNode } from "../operations/operations";
 import { useRevisions } from "../policy/status";
 import { TrafficChart } from "./chart";
@@ -163,6 +164,7 @@ export function Overview() {
 				<div class="card">
 					<Readiness status={status} />
 				</div>
+				{status.data?.checks.some((check) => check.name === "pair") && <PairSummary />}
 				{nodeRole.value === "member" && <ClusterSummary />}
 				<div class="card">
 					<LastChange />

@@ -1,0 +1,27 @@
+// Carries out the decisions of AddressGuard on this host. Use it from one thread.
+#pragma once
+
+#include "controller/host/arp_probe.h"
+#include "features/pair/address_guard.h"
+#include "features/pair/floating_layout.h"
+
+namespace neuwerk::daemon {
+
+[[nodiscard]] bool has_master_marker();
+
+class AddressBackstop {
+public:
+	void apply(AddressGuard::Action action, const std::vector<FloatingAddress> &floating,
+		   const Facts &ports, Instant now);
+
+private:
+	[[nodiscard]] bool are_unclaimed(const std::vector<FloatingAddress> &floating, const Facts &ports,
+					 Instant now);
+	void report(const std::string &line);
+
+	std::vector<ArpProbe> probes_;
+	Instant probed_at_{};
+	std::string last_report_;
+};
+
+} // namespace neuwerk::daemon
