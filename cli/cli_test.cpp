@@ -180,7 +180,7 @@ TEST_CASE("structured output has every field, and numbers are numbers")
 	      R"({"inside_address":"10.0.0.2","inside_port":40000,"remote_address":"203.0.113.10","remote_port":443,)"
 	      R"("external_address":"203.0.113.1","external_port":1024,"protocol":"tcp","state":"established",)"
 	      R"("idle_seconds":1,"packets_out":10,"packets_in":12,"bytes_out":900,"bytes_in":14000,"generation":3,)"
-	      R"("server_name":"","direction":"","age_ms":0})"
+	      R"("server_name":"","direction":"","age_ms":0,"is_copy":false})"
 	      "\n");
 	CHECK(render_flows(list_of({}), json) == "[]\n");
 	CHECK(render_flows(list_of({}), jsonl).empty());

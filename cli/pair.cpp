@@ -35,7 +35,7 @@ Command pair_change(const std::string &verb, const char *help)
 		}};
 }
 
-// Forgets the peer, so that writes no longer wait for it.
+// Forgets the peer, so that it no longer counts as a member.
 Result<> replace_peer(const Session &session)
 {
 	const auto pair = session.client().get("/api/v1/pair");

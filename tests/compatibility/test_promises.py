@@ -86,6 +86,9 @@ DOCTORED_LATER = [
 # For each row of docs/reference/compatibility.md: the source that defines its format number, and the text before that number.
 FORMATS = {
     "flow batches": ("userspace/dataplane/sharing/", "flow_batch_format = "), "`fallback`": ("userspace/cluster/distribution/confirm_timer.h", " format = "),
+    "`pair-policy`": ("userspace/features/pair/policy_lead.cpp", 'format_prefix = "'),
+    "`pair-priority-1`": ("userspace/features/pair/keepalived_config.cpp", "/pair-priority-"),
+    "`keepalived.conf`": ("userspace/features/pair/keepalived_config.cpp", "file_format = "),
     "ipfix-flows": ("userspace/features/logs/records/flow_meter.cpp", "neuwerk ipfix flows "),
     "sock.position-1": ("userspace/controller/supervision/event_position.h", "position-"),
     "trust lists": ("userspace/cluster/distribution/trust_list", "neuwerk trust list "),

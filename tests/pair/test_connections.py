@@ -1,5 +1,6 @@
 """Tests that more than 1,000 connections survive each way in which the active node can change."""
 import os
+import signal
 import time
 import unittest
 
@@ -84,6 +85,11 @@ class Faults(PairTest):
         self.assertEqual(self.first.virtual_addresses(), set())
         self.first.launch()
         self.expect_survival(self.first, "neuwerkd restarts")
+        self.traffic.busy = [(kind, each) for kind, each in self.traffic.busy if kind != "http" or each.close()]
+        self.expect_survival(self.first, "the HTTP clients pause")
+        os.kill(poller := self.first.poller_pid(), signal.SIGKILL)
+        eventually(lambda: self.first.poller_pid() not in (0, poller), "another poller")
+        self.expect_survival(self.first, "the poller restarts")
         for node in (self.second, self.first):
             node.keepalived.stop()
             node.stop()

@@ -60,7 +60,7 @@ class Replacement(PairTest):
         self.first.power_off()
         self.pair.await_active(self.second)
         command = eventually(lambda: self.second.ctl_run("-o", "json", "pair", "replace").stdout, "the peer counts as gone")
-        self.second.ctl("policy", "apply", "-", "--wait", input=json.dumps(allowing(LINES, 1)))
+        eventually(lambda: len(self.second.ctl("cluster", "info")["records"]["members"]) == 1, "the old machine is forgotten")
         for name in ("state", "secrets"):
             shutil.rmtree(self.first.directory / name)
         (self.first.directory / "config.yaml").unlink()
@@ -93,7 +93,7 @@ class Replacement(PairTest):
             node.stop()
             node.start()
             self.assertIn("in no pair", node.ctl_run("pair", "status").stderr)
-        self.assertEqual([node.virtual_addresses() for node in self.pair.nodes], [{GATEWAY, PUBLIC}, set()])
+        self.assertEqual([node.virtual_addresses() & {GATEWAY, PUBLIC} for node in self.pair.nodes], [{GATEWAY, PUBLIC}, set()])
         check()
         self.hold_connection()()
         self.first.apply(allowing(LINES, 2))

@@ -1,7 +1,7 @@
 """Tests a pair with as many networks as one gateway serves, and with a single public address."""
 import unittest
 
-from lab.appliance import ALLOW_ALL, eventually, main
+from lab.appliance import eventually, main, rule
 from lab.dns_proxy import Upstream, exchange, query
 from lab.hosts import FAR, SERVER, TcpServer, answer_lines, ask
 from lab.network_daemons import ip
@@ -9,6 +9,8 @@ from lab.pair import PUBLIC, VIRTUAL, Pair
 from lab.pair_traffic import LINES
 
 FURTHER_NETWORKS = range(1, 63)
+POLICY = {"default_policy": "deny", "source_groups": [{"id": "all", "mode": "enforce", "sources": {"cidrs": ["10.0.0.0/16"]}, "rules": [
+    rule("name", "allow", hosts=["www.example"], dst_ports=[443]), rule("lines", "allow", proto="tcp", dst_ports=[LINES])]}]}
 
 
 class Networks(unittest.TestCase):
@@ -37,7 +39,7 @@ class Networks(unittest.TestCase):
             ip(node.gate, *(line for n in FURTHER_NETWORKS for line in (
                 f"link add net{n} up type veth peer name n{node.number}-{n} netns {clients.namespace}", f"address add 10.0.{n}.25{node.number}/24 dev net{n}")))
             ip(clients, *(f"link set n{node.number}-{n} master lan{n} up" for n in FURTHER_NETWORKS))
-        self.pair.start(ALLOW_ALL)
+        self.pair.start(POLICY)
         connections = [self.enterContext(clients.connect((FAR, LINES), (f"10.0.{n}.2", 0))) for n in FURTHER_NETWORKS]
         sources = [ask(each, "hello") for each in connections]
         eventually(lambda: len(self.second.flows()) == len(connections), "node 2 has the flows")
@@ -53,7 +55,7 @@ class Networks(unittest.TestCase):
                f"route add {SERVER} dev outside", f"route add default via {SERVER}")
         self.pair.internet.run("sysctl", "-w", "net.ipv4.conf.all.rp_filter=0", "net.ipv4.conf.lan.rp_filter=0", check=True)
         routes = self.first.gate.run("ip", "-4", "route").stdout
-        self.pair.start(ALLOW_ALL)
+        self.pair.start(POLICY)
         self.assertEqual(self.first.gate.run("ip", "-4", "route").stdout, routes)
         for node in self.pair.nodes:
             if node is self.second:

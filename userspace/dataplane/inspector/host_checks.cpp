@@ -196,6 +196,8 @@ bool HostChecks::take_position(Entry &entry, const Segment &from_server, std::ui
 void HostChecks::describe(const TcpFlow &flow, SharedInspection &shared) const
 {
 	const auto found = entries_.find(flow.tuple());
+	shared.is_lost =
+		found == entries_.end() && flow.is(NW_LINE_AWAITS_HELLO) && flow.in.seen & NW_SEEN_SYN;
 	if (found == entries_.end() || !found->second.stream)
 		return;
 	const RequestStream &stream = *found->second.stream;

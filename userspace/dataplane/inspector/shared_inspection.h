@@ -9,6 +9,7 @@ struct SharedInspection {
 	TlsMetadata metadata = {};
 	std::optional<std::uint32_t> client_first = {}; // if the client has sent no payload
 	bool is_resumable = false;                      // of the Host check
+	bool is_lost = false; // The Host check goes on, but this poller lacks its state.
 };
 
 } // namespace neuwerk::dataplane

@@ -119,9 +119,16 @@ bool FlowImporter::keeps_local(std::uint32_t index, const Import &import, std::u
 {
 	const FlowRecord &remote = import.record;
 	const auto local = table_.read(index, now_ns);
-	if (!local || remote.flow.is_copy)
+	if (!local)
 		return true;
 	const bool is_same = is_same_translation(local->flow.out, remote.flow.out);
+	if (const auto flow = table_.access.at(index); flow && is_same && local->inspection.is_lost) {
+		table_.access.set_name(*flow, remote.flow.name);
+		table_.inspector.adopt_copy(index, remote.inspection, std::nullopt, now_ns);
+		sender_.enqueue(index);
+	}
+	if (remote.flow.is_copy)
+		return true;
 	if (local->flow.is_copy) {
 		if (!is_same_flow(*local, remote))
 			return false;

@@ -155,7 +155,8 @@ void FlowSender::fill(std::uint64_t now_ns)
 void FlowSender::add(std::uint32_t index, bool is_forced, std::uint64_t now_ns)
 {
 	auto record = table_.read(index, now_ns);
-	if (!record || (record->flow.is_copy && table_.is_leased(index)))
+	// The peer's copy may still have the Host check that an earlier poller took with it.
+	if (!record || record->inspection.is_lost || (record->flow.is_copy && table_.is_leased(index)))
 		return;
 	if (!record->flow.is_copy)
 		assume_answer(record->flow);

@@ -41,7 +41,10 @@ export function PairSummary() {
 	const [warning] = pair.warnings;
 	return (
 		<div class="card">
-			<Headline tone={warning ? "warn" : "good"} title={`This node is ${pair.self.role === "active" ? "active" : "the standby"}`}>
+			<Headline
+				tone={warning ? "warn" : "good"}
+				title={`This node is ${pair.self.role === "active" ? "active" : "the standby"}`}
+			>
 				<p>
 					Node {pair.self.node} of a <a href="/cluster-info">failover pair</a>: {warning ?? "in sync with its peer"}
 				</p>
