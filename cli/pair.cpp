@@ -15,7 +15,7 @@ std::string pair_node_text(const Json &node)
 		    node["maintenance"].truth() ? ", in maintenance"
 		    : node["ready"].truth()     ? ""
 						: ", not ready",
-		    node["priority"].number() == 0 ? "" : ", priority " + node["priority"].text());
+		    node["keepalived"].text() == "running" ? ", priority " + node["priority"].text() : "");
 }
 
 Session::Render as_pair(const Session &session)

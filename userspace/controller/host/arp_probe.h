@@ -1,5 +1,5 @@
-// Asks whether another machine has an IPv4 address, with an ARP probe (RFC 5227). It changes no neighbour's
-// cache.
+// Asks whether another machine has an IPv4 address, and announces an address of this host (RFC 5227). A probe
+// changes no neighbour's cache.
 #pragma once
 
 #include "base/clock.h"
@@ -9,6 +9,15 @@
 #include <optional>
 
 namespace neuwerk::daemon {
+
+// Sends gratuitous ARP, which moves an address to this port in the caches of its neighbours.
+class ArpAnnouncer {
+public:
+	void announce(const DataPortState &port, const Address &address);
+
+private:
+	Fd socket_; // It receives nothing. It stays open, because closing it takes milliseconds.
+};
 
 class ArpProbe {
 public:

@@ -1,4 +1,4 @@
-// Adds and removes floating addresses. The port reconciler then announces the new ones.
+// Adds and removes floating addresses. The kernel announces a new IPv6 address itself.
 #include "features/pair/address_backstop.h"
 
 #include "base/log.h"
@@ -16,6 +16,8 @@ namespace {
 constexpr std::uint32_t loopback_index = 1;
 constexpr std::size_t probe_limit_count = 4; // Closing a packet socket takes milliseconds.
 constexpr Duration probe_time = std::chrono::milliseconds(250), probe_period = std::chrono::seconds(1);
+constexpr unsigned announcement_count = 3;
+constexpr Duration announcement_period = std::chrono::seconds(1);
 
 } // namespace
 
@@ -40,6 +42,17 @@ bool AddressBackstop::are_unclaimed(const std::vector<FloatingAddress> &floating
 	       std::ranges::none_of(probes_, [](ArpProbe &probe) { return probe.answer({}).has_value(); });
 }
 
+void AddressBackstop::announce(const std::vector<FloatingAddress> &floating, const Facts &ports, Instant now)
+{
+	if (announcements_left_ == 0 || now < announcement_due_)
+		return;
+	announcements_left_--;
+	announcement_due_ = now + announcement_period;
+	for (const FloatingAddress &each : floating)
+		if (each.address.is_ipv4() && each.is_on(ports) && ports[each.port].has_neighbours)
+			announcer_.announce(ports[each.port], each.address);
+}
+
 void AddressBackstop::report(const std::string &line)
 {
 	if (std::exchange(last_report_, line) != line)
@@ -50,6 +63,7 @@ void AddressBackstop::apply(AddressGuard::Action action, const std::vector<Float
 			    const Facts &ports, Instant now)
 {
 	using Action = AddressGuard::Action;
+	announce(floating, ports, now);
 	if (action != Action::claim) {
 		probes_.clear();
 		probed_at_ = {};
@@ -59,6 +73,8 @@ void AddressBackstop::apply(AddressGuard::Action action, const std::vector<Float
 	if (action == Action::claim && !are_unclaimed(floating, ports, now))
 		return;
 	const bool removes = action == Action::remove;
+	announcements_left_ = removes ? 0 : announcement_count;
+	announcement_due_ = now;
 	// A keepalived that was only suspended starts an election when its marker is gone.
 	Result<> outcome = removes ? remove_host_address(loopback_index, master_marker) : Result<>();
 	for (const FloatingAddress &each : floating) {

@@ -17,10 +17,13 @@ public:
 private:
 	[[nodiscard]] bool are_unclaimed(const std::vector<FloatingAddress> &floating, const Facts &ports,
 					 Instant now);
+	void announce(const std::vector<FloatingAddress> &floating, const Facts &ports, Instant now);
 	void report(const std::string &line);
 
 	std::vector<ArpProbe> probes_;
-	Instant probed_at_{};
+	ArpAnnouncer announcer_;
+	Instant probed_at_{}, announcement_due_{};
+	unsigned announcements_left_ = 0;
 	std::string last_report_;
 };
 

@@ -55,7 +55,7 @@ bool Resignation::update(const Inputs &inputs, Instant now)
 	} else if (now - since_ >= delay + timeout) {
 		paused_until_ = now + retry_pause;
 		is_resigned_ = false;
-	} else if (now - since_ >= delay) {
+	} else if (now - since_ >= delay && inputs.report_age < delay) {
 		is_resigned_ = true;
 	}
 	return is_resigned_;

@@ -43,6 +43,7 @@ public:
 
 	struct Inputs {
 		bool is_active = false, is_peer_better = false, is_peer_active = false;
+		Duration report_age{}; // An old report may predate a fault that both nodes share.
 	};
 	[[nodiscard]] bool update(const Inputs &inputs, Instant now);
 

@@ -67,6 +67,8 @@ TEST_CASE("a resignation lasts while the better peer is active, and is not repea
 		return is_resigned;
 	};
 	CHECK_FALSE(after(1min, {.is_active = true}));
+	CHECK_FALSE(after(3s, {.is_active = true, .is_peer_better = true, .report_age = 1s}));
+	CHECK_FALSE(after(1s, {.is_active = true}));
 	CHECK_FALSE(after(800ms, {.is_active = true, .is_peer_better = true}));
 	CHECK(after(400ms, {.is_active = true, .is_peer_better = true}));
 	CHECK(after(1h, {.is_peer_better = true, .is_peer_active = true}));

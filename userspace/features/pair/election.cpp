@@ -226,7 +226,8 @@ void Election::update(const Inputs &inputs, v1::PairState &own)
 		{.is_active = own.is_active(),
 		 .is_peer_better = peer && peer->is_ready() && peer->keepalived() == v1::PairState::RUNNING &&
 				   Rank::differs_in_health(peer->priority(), rank_.priority()),
-		 .is_peer_active = peer && peer->is_active()},
+		 .is_peer_active = peer && peer->is_active(),
+		 .report_age = inputs.pair.peer_age},
 		now);
 	write_priority(may_take_over(*inspection, inputs, now) && !resigns ? rank_.priority() : 0);
 	own.set_priority(priority_);

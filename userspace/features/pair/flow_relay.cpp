@@ -76,6 +76,7 @@ PairStatus FlowRelay::status() const
 	PairStatus now = status_;
 	if (context_.clock.now() >= peer_heard_until_)
 		now.peer.reset();
+	now.peer_age = context_.clock.now() + peer_silence_timeout - peer_heard_until_;
 	now.has_recent_refusals = context_.clock.now() < refusal_shown_until_;
 	return now;
 }
@@ -194,7 +195,7 @@ std::string FlowRelay::absence_of_peer(const Link &link) const
 			std::ranges::find(ports, (*route)->interface, &dataplane::PortSpec::interface);
 		if (port != ports.end() && port->side == NW_SIDE_OUTSIDE &&
 		    !(*route)->gateway.is_unspecified())
-			return text("this node has no address in the network of ", peer);
+			return text("the port in the network of ", peer, " has no carrier or no address");
 		const auto state = read_port_states({(*route)->interface});
 		if (std::string fault = state ? link_fault(state->front()) : ""; !fault.empty())
 			return fault;

@@ -1,6 +1,7 @@
 // Describes both nodes of a pair for operators.
 #pragma once
 
+#include "base/clock.h"
 #include "controller/component/metrics_page.h"
 
 #include "neuwerk/v1/pair.pb.h"
@@ -14,6 +15,7 @@ struct PairStatus {
 
 	v1::PairState own;
 	std::optional<v1::PairState> peer; // while it is heard
+	Duration peer_age{};               // since it was last heard
 	v1::SharingStatus sharing;
 	std::string fault; // why the last batch was not delivered
 	bool has_recent_refusals = false;

@@ -68,7 +68,7 @@ export function PairCard({ self, peer, in_sync, lag_ms, differences, peer_setup 
 					"This node": roleOf(self),
 					Peer: peer ? roleOf(peer) : <Badge tone="bad">unreachable</Badge>,
 					Flows: <Badge tone={in_sync ? "good" : "warn"}>{in_sync ? "in sync" : "not in sync"}</Badge>,
-					Priority: `${self.priority}${peer?.priority ? `, peer ${peer.priority}` : ""}`,
+					Priority: self.keepalived === "running" && exact(self.priority),
 					Lag: `${exact(lag_ms)} ms`,
 					"Differing settings": peer && exact(differences.length),
 					"To replace the peer": !peer && <code>{peer_setup}</code>,
