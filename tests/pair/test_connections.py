@@ -117,6 +117,14 @@ class FaultsOfRaftMembers(unittest.TestCase):
         self.assertRaises(ConnectionResetError, proxied)
         traffic.open("http")()
 
+        ip(pair.first.gate, "address delete 10.0.0.251/24 dev inside")
+        pair.boot(pair.first)
+        eventually(lambda: "dataplane_config" in pair.first.http("/ready")[1] and pair.first.http("/ready")[0] == 503, "it runs without its address", 60)
+        ip(pair.first.gate, "address add 10.0.0.251/24 dev inside")
+        pair.await_healthy()
+        direct()
+        pair.first.apply(POLICY)
+
 
 if __name__ == "__main__":
     main()
