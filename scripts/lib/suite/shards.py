@@ -59,8 +59,8 @@ SHARDS = [
     Stage("mutants-pair", command("tests/simulator/run-mutants", "pair"), 2, ("userspace/dataplane/sharing/", "tests/pair/")),
     Stage("soak-pair", Soak(["pair_simulator_test", "pair_connections", "pair_connections_variants"]), 4,
           ("userspace/dataplane/sharing/", "userspace/features/pair/", "tests/pair/")),
-    *(Stage(f"soak-availability-{part}", Soak(["pair_availability"], environment={"NW_PART": f"{part}/4"}), 11,
-            ("userspace/features/pair/", "tests/pair/")) for part in (1, 2, 3, 4)),
+    Stage("soak-availability", Soak(["pair_availability"], environment={"NW_CASES": "*_at_both", "NW_OMITTED_CASES": "*_and_*"}), 8,
+          ("userspace/features/pair/", "tests/pair/")),
     Stage("mutants-leaderless", command("tests/simulator/run-mutants", "leaderless"), 3, ("userspace/cluster/leaderless/", "tests/leaderless/")),
     *(Stage(f"soak-raft-{part}", Soak(SIMULATORS, "release", " ".join(SIMULATORS), environment={"NW_PART": f"{part}/2"}), 10,
             (*RAFT, "tests/simulator/")) for part in (1, 2)),
@@ -102,9 +102,10 @@ SHARDS = [
     *(Stage(f"images-platforms-{part}", images("images_platforms", part=f"{part}/2"), 10, (*PACKAGING, "userspace/dataplane/publish/"))
       for part in (1, 2)),
 ]
-# No CI run has the time for a build for arm64, or for soak-cluster and soak-fabric-loss at their full length.
+# No CI run has the time for a build for arm64, or for soak-availability, soak-cluster and soak-fabric-loss at their full length.
 ENDURANCE = [
     Stage("arm64", images("images_arm64"), 30),
+    Stage("endurance-availability", Soak(["pair_availability"]), 33, is_idle=True),
     Stage("endurance-cluster", Soak(["e2e_cluster_random_faults"]), 35, is_idle=True),
     Stage("endurance-fabric", Soak(["fabric_state"], environment={"NW_CASES": "Loss.*"}), 62, is_idle=True),
 ]
