@@ -17,10 +17,22 @@ struct Search {
 	std::string winner; // the interface that packets leave by instead; empty: none
 };
 
+// A lab may use a documentation network on a port. The lookup would then miss the default route's gateway.
+Address remote_address(const Facts &facts, IpFamily family)
+{
+	constexpr Address second_choice = ipv4(0xc6336401); // 198.51.100.1
+	const Address first_choice = internet_address(family);
+	for (const DataPortState &port : facts)
+		for (const PortAddress &own : port.addresses)
+			if (own.network().contains(first_choice))
+				return second_choice;
+	return first_choice;
+}
+
 // An appliance may serve some networks behind a gateway and have no default route, or have it elsewhere.
 Result<Search> search(const DataplaneConfig &config, const Facts &facts, Routes &routes, IpFamily family)
 {
-	auto route = routes.to(internet_address(family));
+	auto route = routes.to(remote_address(facts, family));
 	if (!route)
 		return tl::unexpected(route.error());
 	if (*route && may_leave_by(config, facts, (*route)->index))

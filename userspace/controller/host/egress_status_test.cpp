@@ -55,6 +55,13 @@ TEST_CASE_FIXTURE(Bench, "packets leave by the outside port to a gateway or to o
 	CHECK(check_egress().detail == "by out0");
 }
 
+TEST_CASE_FIXTURE(Bench, "a documentation network on a port does not hide the gateway")
+{
+	facts[1].addresses.push_back({ipv4(0xc0000202), 24, true});
+	routes.connected = {facts[1].addresses.back().network(), Route{"out0", 3, {}}};
+	CHECK(check_egress().detail == "by out0 to gateway 203.0.113.9");
+}
+
 TEST_CASE_FIXTURE(Bench, "without an egress route there is no next hop, and a command is suggested")
 {
 	routes.elsewhere.reset();

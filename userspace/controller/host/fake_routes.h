@@ -16,8 +16,9 @@ public:
 
 	std::optional<Route> to_inside = Route{"in0", 2, {}};
 	std::optional<Route> elsewhere = Route{"out0", 3, gateway_address};
-	std::map<std::uint32_t, Address> gateways; // by ifindex, for non-default routes
-	std::map<std::uint32_t, Address> defaults; // the same for default routes, preferred or not
+	std::optional<std::pair<Network, Route>> connected; // a further IPv4 network
+	std::map<std::uint32_t, Address> gateways;          // by ifindex, for non-default routes
+	std::map<std::uint32_t, Address> defaults;          // the same for default routes, preferred or not
 	NeighbourState gateway = NeighbourState::usable;
 	std::optional<Route> elsewhere_ipv6;
 	NeighbourState ipv6_gateway = NeighbourState::usable;
@@ -27,6 +28,8 @@ public:
 	{
 		if (!destination.is_ipv4())
 			return elsewhere_ipv6;
+		if (connected && connected->first.contains(destination))
+			return connected->second;
 		return destination.to_ipv4() >> 8 == 0x0a0000 ? to_inside : elsewhere;
 	}
 	Result<std::optional<Address>> gateway_on(std::uint32_t interface_index, bool with_default,
