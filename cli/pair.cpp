@@ -100,7 +100,7 @@ std::vector<Option> pair_setup_options()
 		 .help = "Address of the other node on a separate link for its state"},
 		{.name = "--router-id",
 		 .value = "NUMBER",
-		 .help = "VRRP router id, unique in both networks",
+		 .help = "VRRP router id, unique in the peer's network and on each uplink",
 		 .max = 255,
 		 .min = 1},
 		{.name = "--member",

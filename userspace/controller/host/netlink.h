@@ -21,7 +21,7 @@ namespace neuwerk::daemon {
 					       std::int64_t now_s);
 
 // Both succeed if there is nothing to do, and fail with forbidden without CAP_NET_ADMIN. The prefix length 0
-// stands for /32 or /128. An IPv6 address is usable at once, without duplicate address detection.
+// means /32 or /128. An IPv6 address is usable at once, without duplicate address detection.
 [[nodiscard]] Result<> add_host_address(std::uint32_t interface_index, Address address,
 					std::uint8_t length = 0);
 [[nodiscard]] Result<> remove_host_address(std::uint32_t interface_index, Address address,
