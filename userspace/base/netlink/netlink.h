@@ -94,6 +94,12 @@ private:
 	bool fits_ = true;
 };
 
+// Returns the bit of a notification group, such as RTNLGRP_LINK, for Socket::open().
+[[nodiscard]] constexpr std::uint32_t group_bit(unsigned group)
+{
+	return 1U << (group - 1);
+}
+
 // Serves one thread, and does not allocate.
 class Socket {
 public:

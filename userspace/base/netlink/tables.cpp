@@ -68,14 +68,37 @@ Result<std::vector<InterfaceAddress>> list_addresses(std::uint32_t ifindex, std:
 			attributes.find(IFA_LOCAL).value_or(attributes.payload(IFA_ADDRESS));
 		if (own.empty() || body.ifa_family != family || body.ifa_index != ifindex)
 			return;
-		addresses.push_back(
-			{address_of(own), body.ifa_prefixlen, body.ifa_scope == RT_SCOPE_UNIVERSE, {}});
+		addresses.push_back({address_of(own),
+				     body.ifa_prefixlen,
+				     body.ifa_scope == RT_SCOPE_UNIVERSE,
+				     {},
+				     address_of(attributes.find(IFA_ADDRESS).value_or(own))});
 		if (const auto times = attributes.get<ifa_cacheinfo>(IFA_CACHEINFO);
 		    times && times->ifa_valid != UINT32_MAX)
 			addresses.back().lifetime_s = times->ifa_valid;
 	};
 	const Request request(RTM_GETADDR, NLM_F_DUMP, ifaddrmsg{.ifa_family = family, .ifa_index = ifindex});
 	return list<InterfaceAddress>(request, text("addresses of interface ", ifindex), parse);
+}
+
+Address masquerade_address(std::span<const InterfaceAddress> addresses, const Address &next_hop)
+{
+	Address first;
+	for (const InterfaceAddress &each : addresses) {
+		if (each.is_global && Network::around(each.peer, each.prefix_length).contains(next_hop))
+			return each.address;
+		if (each.is_global && first.is_unspecified())
+			first = each.address;
+	}
+	return first;
+}
+
+std::uint32_t ifindex_of(const std::string &name)
+{
+	int ifindex = 0;
+	(void)ask(link_request(RTM_GETLINK, name).put(IFLA_EXT_MASK, std::uint32_t{RTEXT_FILTER_SKIP_STATS}),
+		  [&](const Message &link) { ifindex = link.body<ifinfomsg>().ifi_index; });
+	return static_cast<std::uint32_t>(ifindex);
 }
 
 Request route_lookup(const Address &destination, unsigned flags)
@@ -94,9 +117,9 @@ std::uint32_t routed_ifindex(const Address &destination)
 	return ifindex;
 }
 
-Request route_dump(std::uint32_t ifindex, std::uint8_t family)
+Request route_dump(std::uint32_t ifindex, std::uint8_t family, std::uint8_t table)
 {
-	const rtmsg body{.rtm_family = family, .rtm_table = RT_TABLE_MAIN};
+	const rtmsg body{.rtm_family = family, .rtm_table = table};
 	return Request(RTM_GETROUTE, NLM_F_DUMP, body).put(RTA_OIF, ifindex);
 }
 

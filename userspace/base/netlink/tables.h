@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 
 #include <chrono>
+#include <span>
 #include <vector>
 
 namespace neuwerk::netlink {
@@ -20,20 +21,36 @@ struct InterfaceAddress {
 	std::uint8_t prefix_length;
 	bool is_global;
 	std::optional<std::uint32_t> lifetime_s; // remaining; nothing for a permanent address
+	Address peer = {};                       // of a point-to-point address; otherwise `address`
 };
 // An interface that does not exist has no addresses.
 [[nodiscard]] Result<std::vector<InterfaceAddress>> list_addresses(std::uint32_t ifindex,
 								   std::uint8_t family);
 
+// Returns the source address that masquerade takes for a packet to this next hop: the first global one whose
+// network contains the next hop, or else the first global one. It is unspecified if there is none.
+[[nodiscard]] Address masquerade_address(std::span<const InterfaceAddress> addresses,
+					 const Address &next_hop);
+
 struct NextHop {
 	std::uint32_t ifindex = 0; // 0: the route has several next hops, or names only a nexthop object
 	Address gateway;           // unspecified: the destination is on the link
+
+	// Returns the address by which masquerade chooses its source.
+	[[nodiscard]] Address ipv4_neighbour(const Address &destination) const
+	{
+		return gateway.is_ipv4() && !gateway.is_unspecified() ? gateway : destination;
+	}
+	bool operator==(const NextHop &) const = default;
 };
 [[nodiscard]] Request route_lookup(const Address &destination, unsigned flags = 0);
+// Returns 0 if no interface has this name.
+[[nodiscard]] std::uint32_t ifindex_of(const std::string &name);
 // Returns the interface that the kernel would send to, or 0 without a unicast route.
 [[nodiscard]] std::uint32_t routed_ifindex(const Address &destination);
-// Lists the routes of the main table through one interface. Use it with dump_matching().
-[[nodiscard]] Request route_dump(std::uint32_t ifindex, std::uint8_t family);
+// Lists the routes through one interface, with RT_TABLE_UNSPEC of all tables. Use it with dump_matching().
+[[nodiscard]] Request route_dump(std::uint32_t ifindex, std::uint8_t family,
+				 std::uint8_t table = RT_TABLE_MAIN);
 // Returns nothing unless the route is unicast. An IPv4 route may have an IPv6 gateway (RFC 8950).
 [[nodiscard]] std::optional<NextHop> next_hop_of(const Message &route);
 [[nodiscard]] std::vector<NextHop> multipath_of(const Message &route);
