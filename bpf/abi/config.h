@@ -55,7 +55,7 @@ struct nw_port {
 	__u8 native_failed; // 1: native mode failed with this ifindex and MTU, so a restart does not try it
 	__u8 mac[6];
 	__u8 foreign_externals; // Bit i: nw_config.external[i] belongs to another uplink.
-	__u8 zero2;
+	__u8 is_untranslated;   // 1: clients keep their addresses on this uplink
 };
 static_assert(sizeof(struct nw_port) == 20, "pinned layout");
 
@@ -68,7 +68,7 @@ struct nw_host_service {
 
 enum nw_snat_mode {
 	NW_SNAT_NONE,   // a router with state: addresses and ports stay
-	NW_SNAT_AUTO,   // external[0] is the first address of the outside port; absent: nothing leaves
+	NW_SNAT_AUTO,   // the addresses are those of the outside port; without one, nothing leaves
 	NW_SNAT_STATIC, // external[0] is configured
 };
 
@@ -120,7 +120,9 @@ struct nw_config {
 	__u32 trunk_tag[NW_PORT_LIMIT];     // NW_TRUNK_TAG of a VLAN whose parent is a data port, or 0
 	__be32 more_own_address_be[NW_MORE_OWN_ADDRESSES];
 	__u32 exempt_count;
-	__u32 zero;
+	// Bit i: external[i] is one of several addresses of an uplink with `snat: auto`. The next hop selects
+	// one.
+	__u32 externals_by_next_hop;
 	struct nw_ipv4_network exempt[NW_EXEMPT_LIMIT];
 };
 static_assert(NW_FIRST_OWN_ADDRESSES + NW_MORE_OWN_ADDRESSES == NW_OWN_ADDRESS_LIMIT,

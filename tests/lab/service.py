@@ -86,6 +86,7 @@ class ServiceTest(LiveTest):
         cls.root, cls.ca = certify(cls.folder, "root"), certify(cls.folder, "interception")
         cls.leaf = certify(cls.folder, "origin", cls.root, [NAME, "*.origin.test"])
         add_ipv6(appliance)
+        cls.prepare_site()
         open_world(appliance)
         cls.upstream = cls.enterClassContext(contextlib.closing(Upstream(appliance.internet)))
         for name in (NAME, OTHER_NAME):
@@ -100,6 +101,10 @@ class ServiceTest(LiveTest):
         cls.await_own_address()
         if cls.has_ca:
             cls.install_ca()
+
+    @classmethod
+    def prepare_site(cls):
+        """Adds interfaces and routes before the first start."""
 
     @classmethod
     def await_own_address(cls):

@@ -14,7 +14,8 @@ KERNELS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "ne
 MODULES = ["virtio_pci", "virtio_net", "virtio-rng", "8021q", "bonding", "sch_ingress", "cls_bpf"]
 # These include the other cards. A kernel may lack some.
 NAT_MODULES = ["vmxnet3", "e1000e", "crc32c_generic", "nft_chain_nat", "nft_masq", "nft_flow_offload", "nf_flow_table_inet"]
-TOOL_MODULES = {"pppd": ["pppoe", "veth"], "wg": ["wireguard"]}
+TOOL_MODULES = {"pppd": ["pppoe", "veth"], "wg": ["wireguard"],
+                "wg-quick": ["veth", "vrf", "xfrm_user", "nft_ct", "nft_fib_ipv4", "nft_fib_ipv6"]}
 TOOLS = ["dash", "ip", "ethtool", "bpftool", "xdp-filter", "xdp-loader"]
 OURS = ["neuwerkd", "neuwerk-dataplane", "neuwerk-proxy", "neuwerkctl"]
 XDP_OBJECTS = Path("/usr/lib/x86_64-linux-gnu/bpf")  # of libxdp and xdp-filter
@@ -57,10 +58,12 @@ def initramfs_for(kernel: Path, with_nat: bool, more_tools: tuple[str, ...] = ()
     put(root, "/bin/busybox", "bin/busybox")
     programs = [put(root, shutil.which(name) or name, f"usr/bin/{name}") for name in [*TOOLS, *more_tools] + ["nft"] * with_nat]
     (root / "usr/sbin").mkdir()
+    if "bash" in more_tools:
+        (root / "bin/bash").symlink_to("../usr/bin/bash")
     for name in OURS:
         programs.append(root / "usr/sbin" / name)
         output_of("strip", "-o", programs[-1], BINARIES / name)
-    for library in set(re.findall(r"(/\S+) \(0x", output_of("ldd", *programs))):
+    for library in set(re.findall(r"(/\S+) \(0x", output_of("ldd", *(each for each in programs if each.name != "wg-quick")))):
         put(root, library, library)
     shutil.copytree(XDP_OBJECTS, root / XDP_OBJECTS.relative_to("/"))
     for path in BINARIES.parent.glob("bpf/*.bpf.o"):

@@ -34,6 +34,19 @@ class HostConflicts(ServiceTest):
         self.assertNotIn("firewall", self.config_check())
         self.assertIn("hello", self.curl(f"https://{NAME}/").stdout)
 
+    def test_a_later_firewall_fails_readiness_once_it_has_cost_a_connection(self):
+        run = self.appliance.gate.run
+        self.enforce(intercept("all"))
+        run("nft", "-f", "-", input=FIREWALL, check=True)
+        self.addCleanup(run, "nft", "flush", "ruleset")
+        eventually(lambda: "block intercepted" in self.appliance.http("/ready")[1], "a warning, without a policy write", 10)
+        self.appliance.await_ready()
+        self.assertRaises(TimeoutError, self.dial, timeout_s=1.5)
+        eventually(lambda: "do not reach the proxy: the host firewall" in (self.readiness()["detail"] or ""), "the fault")
+        self.assertEqual(self.appliance.http("/ready")[0], 503)
+        run("nft", "add rule inet filter input iifname inside accept", check=True)
+        self.appliance.await_ready()
+
     def test_the_next_start_serves_a_changed_proxy_port(self):
         def serves(port):
             return "hello" in self.curl(f"http://{FAR}/", "--proxy", f"http://{PROXY}:{port}", address=None).stdout

@@ -80,7 +80,7 @@ struct EventLoop::State {
 	std::list<Readable> readables;
 	std::list<Signal> signals;
 	std::list<Ticker> tickers;
-	std::list<asio::steady_timer> delays; // one for each call of after(), which are few
+	std::list<asio::steady_timer> delays;
 	std::mutex turn;
 	std::mutex mutex;
 	bool closed = false; // under mutex
@@ -128,11 +128,13 @@ void EventLoop::every(Duration period, std::function<void()> task)
 
 void EventLoop::after(Duration delay, std::function<void()> task)
 {
-	state_->delays.emplace_back(state_->context, delay)
-		.async_wait([task = in_turn(std::move(task))](boost::system::error_code error) {
-			if (!error)
-				task();
-		});
+	const auto timer = state_->delays.emplace(state_->delays.end(), state_->context, delay);
+	timer->async_wait([this, timer, task = in_turn(std::move(task))](boost::system::error_code error) {
+		if (error)
+			return;
+		state_->delays.erase(timer);
+		task();
+	});
 }
 
 bool EventLoop::run_for(Duration time)

@@ -18,6 +18,7 @@
 #include "features/changes/changes.h"
 #include "features/history/history.h"
 #include "features/host_conflicts/host_conflicts.h"
+#include "features/host_conflicts/routing_guard.h"
 #include "features/interception_ca/interception_ca.h"
 #include "features/kubernetes/kubernetes.h"
 #include "features/login/login.h"
@@ -61,6 +62,7 @@ using AllComponents = Needs<
 	Changes,
 	ServicePlane,
 	HostConflicts,
+	RoutingGuard,
 	Threats,
 	FleetReports,
 	PolicyAdvisor,

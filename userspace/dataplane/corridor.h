@@ -92,7 +92,9 @@ struct Settings {
 	std::uint32_t events_per_second = 1'000;   // per CPU
 	nw_nat_config nat{};
 	std::array<std::uint8_t, NW_PORT_LIMIT>
-		foreign_externals{};      // as in nw_port, by position in `external`
+		foreign_externals{};            // as in nw_port, by position in `external`
+	std::uint8_t externals_by_next_hop = 0; // as in nw_config, by position in `external`
+	std::array<bool, NW_PORT_LIMIT> is_untranslated{};
 	std::vector<Network> exempt = {}; // at most NW_EXEMPT_LIMIT
 };
 

@@ -20,7 +20,8 @@ namespace neuwerk::dataplane {
 // most NW_EXTERNAL_LIMIT.
 inline void set_external_addresses(std::span<const Address> addresses, nw_nat_config settings,
 				   nw_config &config, nw_nat_config &nat,
-				   std::span<const std::uint8_t> foreign_by_port = {})
+				   std::span<const std::uint8_t> foreign_by_port = {},
+				   std::uint8_t by_next_hop = 0)
 {
 	std::array<unsigned, NW_EXTERNAL_LIMIT> bit_of{}; // by position
 	unsigned used = 0;
@@ -46,6 +47,7 @@ inline void set_external_addresses(std::span<const Address> addresses, nw_nat_co
 	std::ranges::transform(settings.pool, settings.pool, slots_of);
 	for (std::size_t port = 0; used && port < foreign_by_port.size(); port++)
 		config.port[port].foreign_externals = slots_of(foreign_by_port[port]);
+	config.externals_by_next_hop = slots_of(by_next_hop);
 	nat = settings;
 	config.external_count = static_cast<__u8>(std::bit_width(used));
 	for (int slot = 0; used && slot < NW_EXTERNAL_LIMIT; slot++)

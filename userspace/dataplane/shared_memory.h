@@ -36,7 +36,8 @@ struct SharedMemory {
 	std::function<Lines()> flow_lines = [] { return Lines(); }; // the table grows
 	SetMemory *address_sets = nullptr;
 	// Returns the external address of a client's new flows, or nullopt if its pool has none.
-	std::function<std::optional<Address>(const Address &client, std::uint8_t uplink)>
+	std::function<std::optional<Address>(const Address &client, std::uint8_t uplink,
+					     const Address &masqueraded)>
 		external_address_of = {};
 };
 

@@ -32,6 +32,15 @@ struct Parent {
 	std::vector<Network> except_networks = {};
 };
 
+// How a client's connection to a server leaves.
+struct Egress {
+	std::optional<Address> source = {}; // nullopt: that of the Settings
+	std::uint32_t ifindex = 0;          // 0: a device of the Settings
+	std::uint32_t table_mark = 0;       // selects the routing table; 0: the host's own route
+
+	auto operator<=>(const Egress &) const = default;
+};
+
 struct Settings {
 	// The certificate that signs leaves, then the certificates that clients need besides their root.
 	// Empty: there is no CA, and connections that a rule intercepts are reset.
@@ -42,8 +51,7 @@ struct Settings {
 	std::optional<Parent> parent = {};
 	bool logs_requests = false, logs_queries = false;
 	bool answers_forbidden = false; // A denied request gets a 403 instead of a reset.
-	std::string egress_device = {}; // of upstream sockets; empty: any
-	std::vector<std::string> further_egress_devices = {}; // One of these is used if it has the route.
+	std::string egress_device = {}; // of upstream sockets whose Egress names none; empty: any
 	std::optional<Address> source_ipv4 = {}, source_ipv6 = {};
 	std::vector<Address> own_addresses = {}; // never a destination
 	bool allows_loopback = false;            // as a destination; only tests set it
@@ -54,6 +62,8 @@ struct Settings {
 	std::uint16_t kernel_port_count = UINT16_MAX;
 	// Excludes some of the source ports. It is called from every thread, and may be empty.
 	std::function<bool(const Endpoint &source, const Endpoint &server)> is_used_by_snat = {};
+	// Opens a non-blocking TCP socket that has a table mark. It is called from every thread.
+	std::function<Result<Fd>(int family, std::uint32_t mark)> open_marked_socket = {};
 	// Internal servers are reached through these devices, without NAT and without the parent.
 	std::vector<std::string> inside_devices = {};
 	std::function<bool(const Address &)> is_internal = [](const Address &) { return false; };
@@ -121,9 +131,9 @@ struct Dependencies {
 	std::function<void(const Address &client, const std::string &name, Resolved done)> resolve;
 	std::function<Instant()> now = std::chrono::steady_clock::now; // for timeouts
 	std::function<std::uint32_t()> sets_version = [] { return 0; };
-	// Returns the IPv4 address from which a client's connections leave; nullopt: that of the Settings.
-	std::function<Result<std::optional<Address>>(const Address &client, const Address &server)>
-		source_of = [](const Address &, const Address &) { return std::optional<Address>(); };
+	// The destination of `packet` is the server. A parent proxy is reached by the host's own route.
+	std::function<Result<Egress>(const model::Packet &packet, bool is_parent)> egress_of =
+		[](const model::Packet &, bool) { return Egress(); };
 	std::function<nw_admission_limits()> limits = [] {
 		return nw_admission_limits{.has_fair_shares = 1};
 	};

@@ -152,7 +152,7 @@ void Flows::list(const std::function<bool(const FlowRecord &)> &take) const
 }
 
 // The lock keeps a socket open. Its worker then sees the error, as after a reset by the server.
-void Flows::reset_if(const std::function<bool(int)> &is_lost)
+void Flows::reset_if(const std::function<bool(int, const model::Packet &)> &is_lost)
 {
 	for (int last = -1;;) {
 		const std::scoped_lock lock(mutex_);
@@ -160,7 +160,7 @@ void Flows::reset_if(const std::function<bool(int)> &is_lost)
 		if (next == open_.end())
 			return;
 		last = next->first;
-		if (const sockaddr none{.sa_family = AF_UNSPEC}; is_lost(last))
+		if (const sockaddr none{.sa_family = AF_UNSPEC}; is_lost(last, next->second->record_.packet))
 			(void)connect(last, &none, sizeof none);
 	}
 }

@@ -67,8 +67,8 @@ public:
 
 	// Visits the open flows until `take` returns false. It may block.
 	void list(const std::function<bool(const FlowRecord &)> &take) const;
-	// Resets each connection to a server for whose socket `is_lost` holds.
-	void reset_if(const std::function<bool(int socket)> &is_lost);
+	// Resets each connection to a server for which `is_lost` holds. It gets the client's first packet.
+	void reset_if(const std::function<bool(int socket, const model::Packet &)> &is_lost);
 	void report_shutdown(); // as the end of all open flows
 
 	// Updates usage(), and returns the events for throttled sources. Call it once a second.

@@ -83,18 +83,20 @@ Result<> Gate::connect(const Configuration &configuration, bool needs_tunnel)
 		authority ? configuration.hop_to_parent(needs_tunnel ? *authority : "") : Hop{destination()};
 	if (!hop)
 		return tl::unexpected(hop.error());
-	const Source source = source_for(packet_.source, hop->endpoint.address, worker_.shared.dependencies);
-	if (!source)
-		return tl::unexpected(source.error());
+	model::Packet upstream = packet_;
+	upstream.destination = hop->endpoint.address;
+	const Result<Egress> egress = worker_.shared.dependencies.egress_of(upstream, authority.has_value());
+	if (!egress)
+		return tl::unexpected(egress.error());
 	const FlowRule rule{.generation = selected_->generation,
 			    .rule = last_decision_.rule,
 			    .group = last_decision_.group};
-	auto flow = worker_.shared.flows.admit(packet_, rule, source->value_or(Address()), hop->endpoint,
-					       settings);
+	auto flow = worker_.shared.flows.admit(packet_, rule, egress->source.value_or(Address()),
+					       hop->endpoint, settings);
 	if (!flow)
 		return tl::unexpected(flow.error());
 	(*flow)->name_server(connection().name);
-	return server_.connect(std::move(*hop), source, settings, worker_.shared.flows, std::move(*flow));
+	return server_.connect(std::move(*hop), *egress, settings, worker_.shared.flows, std::move(*flow));
 }
 
 void Gate::set_destination(const Endpoint &destination, std::string resolved_name)

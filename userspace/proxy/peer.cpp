@@ -33,11 +33,11 @@ OpenConnection Peer::release()
 	return {socket_.release(), std::move(flow_)};
 }
 
-Result<> Peer::connect(Hop hop, const Source &source, const Settings &settings, Flows &flows,
+Result<> Peer::connect(Hop hop, const Egress &egress, const Settings &settings, Flows &flows,
 		       std::unique_ptr<Flow> flow)
 {
-	Result<Fd> fd = start_connect(hop.endpoint, source, settings, [&](std::uint16_t port) {
-		return flows.uses_port({source->value_or(Address()), port}, hop.endpoint);
+	Result<Fd> fd = start_connect(hop.endpoint, egress, settings, [&](std::uint16_t port) {
+		return flows.uses_port({egress.source.value_or(Address()), port}, hop.endpoint);
 	});
 	if (!fd)
 		return tl::unexpected(fd.error());

@@ -30,7 +30,7 @@ public:
 	[[nodiscard]] bool adopt(Fd connected, std::unique_ptr<Flow> flow = nullptr);
 	[[nodiscard]] OpenConnection release(); // before any read or write
 	// Bytes that are written meanwhile wait for the connection.
-	[[nodiscard]] Result<> connect(Hop hop, const Source &source, const Settings &settings, Flows &flows,
+	[[nodiscard]] Result<> connect(Hop hop, const Egress &egress, const Settings &settings, Flows &flows,
 				       std::unique_ptr<Flow> flow = nullptr);
 	[[nodiscard]] Flow *flow() const
 	{

@@ -17,9 +17,9 @@ public:
 	{
 	}
 
-	void start()
+	void start(model::Packet packet)
 	{
-		const auto &[address, port, name, authority, source] = key_;
+		const auto &[address, port, name, authority, egress] = key_;
 		const auto configuration = worker_.shared.configuration();
 		if (is_forbidden_destination(address, configuration->settings()))
 			return fail_with("the proxy never connects to this address");
@@ -27,8 +27,12 @@ public:
 		Result<Hop> hop = authority ? configuration->hop_to_parent(*authority) : Hop{{address, port}};
 		if (!hop)
 			return fail_with(hop.error().what);
-		const Source local = hop->endpoint.address.is_ipv4() ? source : std::nullopt;
-		if (const Result<> started = server_.connect(std::move(*hop), local,
+		packet.destination = hop->endpoint.address;
+		const Result<Egress> chosen =
+			authority ? worker_.shared.dependencies.egress_of(packet, true) : egress;
+		if (!chosen)
+			return fail_with(chosen.error().what);
+		if (const Result<> started = server_.connect(std::move(*hop), *chosen,
 							     configuration->settings(), worker_.shared.flows);
 		    !started)
 			return fail_with(started.error().what);
@@ -85,12 +89,12 @@ private:
 void Probes::ask(Worker &worker, const inspection::Connection &connection,
 		 std::optional<std::string> authority, Done done)
 {
-	const Source source = source_for(connection.packet.source, connection.packet.destination,
-					 worker.shared.dependencies);
-	if (!source)
-		return done({.problem = source.error().what});
+	const Result<Egress> egress =
+		worker.shared.dependencies.egress_of(connection.packet, authority.has_value());
+	if (!egress)
+		return done({.problem = egress.error().what});
 	Key key{connection.packet.destination, connection.packet.destination_port, connection.name,
-		std::move(authority), *source};
+		std::move(authority), *egress};
 	const Instant now = worker.shared.dependencies.now();
 	std::unique_lock lock(mutex_);
 	ProbeResult result{.problem = "too many probes are running"};
@@ -102,10 +106,10 @@ void Probes::ask(Worker &worker, const inspection::Connection &connection,
 		return running->second.push_back(std::move(done));
 	} else if (running == running_.end() && running_.size() < running_limit_count) {
 		running_[key].push_back(std::move(done));
-		return worker.post([&worker, key = std::move(key)] {
+		return worker.post([&worker, key = std::move(key), packet = connection.packet] {
 			const auto probe = std::make_shared<Probe>(worker, key);
 			worker.add(probe);
-			probe->start();
+			probe->start(packet);
 		});
 	}
 	lock.unlock();

@@ -33,9 +33,8 @@ public:
 
 private:
 	class Probe;
-	// The last element is the source, because a server may accept only some external addresses.
-	using Key = std::tuple<Address, std::uint16_t, std::string, std::optional<std::string>,
-			       std::optional<Address>>;
+	// The key has the Egress, because a server may accept only some external addresses.
+	using Key = std::tuple<Address, std::uint16_t, std::string, std::optional<std::string>, Egress>;
 	struct Cached {
 		ProbeResult result;
 		Instant expires_at;

@@ -83,18 +83,40 @@ tl::unexpected<Error> connect_failure(std::string_view call, bool may_lack_ports
 		    text(call, ": ", std::generic_category().message(error)));
 }
 
+struct Path {
+	const Settings &settings;
+	const std::string &device;                 // empty: any
+	std::uint32_t ifindex = 0, table_mark = 0; // An ifindex replaces the device.
+};
+
+Result<Fd> open_socket(int family, const Path &path)
+{
+	Result<Fd> fd = path.table_mark != 0
+				? path.settings.open_marked_socket(family, path.table_mark)
+				: Fd(socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+	if (!fd)
+		return fd;
+	if (!*fd)
+		return connect_failure("socket");
+	prepare_socket(fd->get());
+	const bool is_bound =
+		path.ifindex != 0
+			? set_option(fd->get(), SOL_SOCKET, SO_BINDTOIFINDEX, static_cast<int>(path.ifindex))
+			: path.device.empty() ||
+				  setsockopt(fd->get(), SOL_SOCKET, SO_BINDTODEVICE, path.device.data(),
+					     static_cast<socklen_t>(path.device.size())) == 0;
+	return is_bound ? std::move(fd) : connect_failure("SO_BINDTODEVICE");
+}
+
 // With port 0, connect() picks it. Both socket options let one port serve many servers.
 Result<Fd> connect_from(const std::optional<Address> &source, std::uint16_t port, const Endpoint &server,
-			const std::string &device)
+			const Path &path)
 {
 	const SocketAddress remote(server);
-	Fd fd(socket(remote.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-	if (!fd)
-		return connect_failure("socket");
-	prepare_socket(fd.get());
-	if (!device.empty() && setsockopt(fd.get(), SOL_SOCKET, SO_BINDTODEVICE, device.data(),
-					  static_cast<socklen_t>(device.size())) != 0)
-		return connect_failure("SO_BINDTODEVICE");
+	Result<Fd> opened = open_socket(remote.any.sa_family, path);
+	if (!opened)
+		return opened;
+	Fd fd = std::move(*opened);
 	if (source) {
 		const SocketAddress local({*source, port});
 		const bool is_shared = port == 0
@@ -108,22 +130,12 @@ Result<Fd> connect_from(const std::optional<Address> &source, std::uint16_t port
 	return fd;
 }
 
-// Returns the device that has the route to the server, or else `first`.
-const std::string &device_for(const Address &server, const std::string &first,
-			      std::span<const std::string> others)
-{
-	std::array<char, IF_NAMESIZE> routed{};
-	if (!others.empty())
-		if_indextoname(netlink::routed_ifindex(server), routed.data());
-	const auto found = std::ranges::find(others, routed.data());
-	return found == others.end() ? first : *found;
-}
-
 // The operator has chosen the parent, so it may be on this host or behind any interface.
-bool is_parent_elsewhere(const Endpoint &server, const Settings &settings, const std::string &uplink)
+bool is_parent_elsewhere(const Endpoint &server, const Path &uplink)
 {
-	return settings.parent && std::ranges::count(settings.parent->endpoints, server) != 0 &&
-	       netlink::routed_ifindex(server.address) != if_nametoindex(uplink.c_str());
+	const std::optional<Parent> &parent = uplink.settings.parent;
+	return parent && std::ranges::count(parent->endpoints, server) != 0 && uplink.ifindex == 0 &&
+	       netlink::routed_ifindex(server.address) != if_nametoindex(uplink.device.c_str());
 }
 
 bool is_port_conflict(const Result<Fd> &fd)
@@ -149,29 +161,21 @@ bool is_forbidden_destination(const Address &address, const Settings &settings)
 	       address == settings.source_ipv6;
 }
 
-Source source_for(const Address &client, const Address &server, const Dependencies &dependencies)
-{
-	return server.is_ipv4() ? dependencies.source_of(client, server) : Source(std::nullopt);
-}
-
 // The kernel refuses a port that is in use towards this server. Random steps avoid long runs of such ports.
-Result<Fd> start_connect(const Endpoint &server, const Source &wanted, const Settings &settings,
+Result<Fd> start_connect(const Endpoint &server, const Egress &egress, const Settings &settings,
 			 const std::function<bool(std::uint16_t)> &is_in_use)
 {
-	const std::string &uplink =
-		device_for(server.address, settings.egress_device, settings.further_egress_devices);
-	if (is_parent_elsewhere(server, settings, uplink))
-		return connect_from(std::nullopt, 0, server, "");
+	const Path uplink{settings, settings.egress_device, egress.ifindex, egress.table_mark};
+	if (is_parent_elsewhere(server, uplink))
+		return connect_from(std::nullopt, 0, server, {settings, ""});
 	if (!settings.inside_devices.empty() && settings.is_internal(server.address)) {
-		Result<Fd> fd = connect_from(std::nullopt, 0, server,
-					     device_for(server.address, settings.inside_devices.front(),
-							std::span(settings.inside_devices).subspan(1)));
+		Result<Fd> fd = connect_from(
+			std::nullopt, 0, server,
+			{settings, settings.inside_devices.front(), egress.ifindex, egress.table_mark});
 		return is_port_conflict(fd) ? no_free_port() : std::move(fd);
 	}
-	if (!wanted)
-		return tl::unexpected(wanted.error());
 	const auto &configured = server.address.is_ipv4() ? settings.source_ipv4 : settings.source_ipv6;
-	const auto &source = *wanted ? *wanted : configured;
+	const auto &source = egress.source ? egress.source : configured;
 	const std::uint32_t count = settings.source_port_count;
 	if (count == 0 || !server.address.is_ipv4()) {
 		Result<Fd> fd = connect_from(source, 0, server, uplink);

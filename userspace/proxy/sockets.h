@@ -8,18 +8,12 @@ namespace neuwerk::proxy {
 // Whether the proxy must never connect to this address.
 [[nodiscard]] bool is_forbidden_destination(const Address &address, const Settings &settings);
 
-// The local address of a connection for a client. With nullopt, the settings decide. With an error, the
-// client has no external address.
-using Source = Result<std::optional<Address>>;
-[[nodiscard]] Source source_for(const Address &client, const Address &server,
-				const Dependencies &dependencies);
-
 // Ports that the kernel may refuse for one connection. Each attempt needs a new socket.
 inline constexpr std::uint32_t port_attempt_limit_count = 32;
 
 // Starts a non-blocking connect. Fails with resource_exhausted if descriptors or ports have run out.
 // It skips the source ports for which `is_in_use` holds.
-[[nodiscard]] Result<Fd> start_connect(const Endpoint &server, const Source &wanted, const Settings &settings,
+[[nodiscard]] Result<Fd> start_connect(const Endpoint &server, const Egress &egress, const Settings &settings,
 				       const std::function<bool(std::uint16_t)> &is_in_use);
 
 // Sets TCP_NODELAY and keepalive, and makes a close send a reset, so that a crash does not look like an end.

@@ -39,7 +39,7 @@ struct PortChoice {
 	Result<Fd> connect()
 	{
 		attempts = 0;
-		return start_connect(server, std::optional(source), settings, [this](std::uint16_t port) {
+		return start_connect(server, {source}, settings, [this](std::uint16_t port) {
 			const bool is_used = flows.uses_port({source, port}, server);
 			attempts += is_used ? 0 : 1;
 			return is_used;

@@ -18,9 +18,12 @@ TcpTraffic traffic_of(int socket, bool is_ipv4)
 		return {};
 	const std::uint64_t header_bytes = (is_ipv4 ? ipv4_frame_bytes : ipv6_frame_bytes) +
 					   (info.tcpi_options & TCPI_OPT_TIMESTAMPS ? timestamp_bytes : 0);
-	return {info.tcpi_segs_out, info.tcpi_bytes_sent + info.tcpi_segs_out * header_bytes,
-		info.tcpi_segs_in, info.tcpi_bytes_received + info.tcpi_segs_in * header_bytes,
-		std::min(info.tcpi_last_data_sent, info.tcpi_last_data_recv)};
+	return {info.tcpi_segs_out,
+		info.tcpi_bytes_sent + info.tcpi_segs_out * header_bytes,
+		info.tcpi_segs_in,
+		info.tcpi_bytes_received + info.tcpi_segs_in * header_bytes,
+		std::min(info.tcpi_last_data_sent, info.tcpi_last_data_recv),
+		info.tcpi_bytes_sent};
 }
 
 } // namespace neuwerk::proxy

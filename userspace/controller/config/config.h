@@ -59,6 +59,12 @@ struct UplinkNat {
 	bool is_shared = false;              // It uses the addresses of the first uplink.
 	std::vector<Address> addresses = {}; // empty: its own
 	bool is_default = false;             // The key is absent.
+	bool is_untranslated = false;
+
+	[[nodiscard]] bool is_automatic() const
+	{
+		return !is_shared && !is_untranslated && addresses.empty();
+	}
 };
 
 struct DataplaneConfig {

@@ -173,7 +173,8 @@ void complete_uplinks(ConfigReader &dataplane, DataplaneConfig &out)
 	if (out.snat_mode == NW_SNAT_NONE) {
 		if (!out.uplinks.empty())
 			dataplane.refuse("snat", text("is none, but port ", out.uplinks.front().interface,
-						      " has a key snat"));
+						      " has a key snat: list an uplink with NAT first, and "
+						      "give the others `snat: none`"));
 		return;
 	}
 	for (const dataplane::PortSpec &port : out.ports)
@@ -186,7 +187,7 @@ void complete_uplinks(ConfigReader &dataplane, DataplaneConfig &out)
 		configured_external_addresses(out).size() + (out.snat_mode == NW_SNAT_AUTO ? 1 : 0);
 	std::vector<Address> taken = out.snat_addresses;
 	for (const UplinkNat &uplink : out.uplinks) {
-		count += !uplink.is_shared && uplink.addresses.empty();
+		count += uplink.is_automatic();
 		if (const auto twice = std::ranges::find_first_of(taken, uplink.addresses);
 		    twice != taken.end())
 			dataplane.refuse("ports",
@@ -235,12 +236,12 @@ void read_uplink_nat(ConfigReader &port, DataplaneConfig &out)
 		port.scalars("snat", NW_EXTERNAL_LIMIT, [&](const std::string &written) -> Result<> {
 			count++;
 			uplink.is_shared = lower(written) == "shared";
-			if (uplink.is_shared || lower(written) == "auto")
+			uplink.is_untranslated = lower(written) == "none";
+			if (uplink.is_shared || uplink.is_untranslated || lower(written) == "auto")
 				return {};
 			if (!parse_ipv4(written))
 				return refuse(text('\'', written,
-						   "' is not auto, shared or an IPv4 address; for no NAT, "
-						   "see dataplane.nat.exempt"));
+						   "' is not auto, shared, none or an IPv4 address"));
 			return add_external_address(written, uplink.addresses);
 		});
 	if (!is_given)
@@ -257,7 +258,7 @@ void read_uplink_nat(ConfigReader &port, DataplaneConfig &out)
 std::string yaml_uplink_nat(const UplinkNat &uplink)
 {
 	if (uplink.addresses.empty())
-		return uplink.is_shared ? "shared" : "auto";
+		return uplink.is_shared ? "shared" : uplink.is_untranslated ? "none" : "auto";
 	return yaml_addresses(uplink.addresses);
 }
 

@@ -193,7 +193,8 @@ std::string missing_of(const DataplaneConfig &config, const Facts &facts)
 	if (std::string conflict = address_conflicts(config, facts).error; !conflict.empty())
 		return conflict;
 	if (config.snat_mode != NW_SNAT_AUTO || !default_pool(config, facts).empty() ||
-	    is_ipv6_only(config, facts, NW_SIDE_INSIDE))
+	    is_ipv6_only(config, facts, NW_SIDE_INSIDE) ||
+	    std::ranges::any_of(config.uplinks, &UplinkNat::is_untranslated))
 		return {};
 	const DataPortState &outside = outside_port_state(config, facts);
 	return text("interface ", outside.interface, " has no SNAT address yet",

@@ -17,6 +17,7 @@ struct PortAddress {
 	Address address;
 	std::uint8_t length; // of the connected network
 	bool global;         // not link-local, not host-local
+	Address peer = {};   // of a point-to-point address
 
 	[[nodiscard]] Network network() const
 	{

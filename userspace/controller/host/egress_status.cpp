@@ -3,6 +3,7 @@
 
 #include "base/address.h"
 #include "base/text.h"
+#include "controller/host/sample_clients.h"
 #include "controller/host/uplinks.h"
 
 #include <algorithm>
@@ -14,51 +15,61 @@ namespace {
 
 struct Search {
 	std::optional<Route> egress;
-	std::string winner; // the interface that packets leave by instead; empty: none
+	ForwardedRoute other = {}; // where packets go instead
 };
 
-// A lab may use a documentation network on a port. The lookup would then miss the default route's gateway.
-Address remote_address(const Facts &facts, IpFamily family)
+// Returns the first route of a client that leaves by an uplink, or else the route of the last client.
+Result<ForwardedRoute> route_of_clients(const DataplaneConfig &config, const Facts &facts, Routes &routes,
+					IpFamily family)
 {
-	constexpr Address second_choice = ipv4(0xc6336401); // 198.51.100.1
-	const Address first_choice = internet_address(family);
-	for (const DataPortState &port : facts)
-		for (const PortAddress &own : port.addresses)
-			if (own.network().contains(first_choice))
-				return second_choice;
-	return first_choice;
+	std::vector<routing::Packet> clients = sample_clients(config, facts, family);
+	if (clients.empty())
+		clients.push_back(
+			{.destination = public_address(family), .ifindex = netlink::loopback_ifindex});
+	Result<ForwardedRoute> found;
+	for (const routing::Packet &client : clients) {
+		found = routes.forward(client);
+		if (!found || (found->route && may_leave_by(config, facts, found->route->index)))
+			break;
+	}
+	return found;
 }
 
 // An appliance may serve some networks behind a gateway and have no default route, or have it elsewhere.
 Result<Search> search(const DataplaneConfig &config, const Facts &facts, Routes &routes, IpFamily family)
 {
-	auto route = routes.to(remote_address(facts, family));
-	if (!route)
-		return tl::unexpected(route.error());
-	if (*route && may_leave_by(config, facts, (*route)->index))
-		return Search{std::move(*route), {}};
-	// The documentation address may be blackholed, or be in another interface's network. The default
-	// route is then read from the table.
-	const bool is_unknown = !*route || (*route)->gateway.is_unspecified();
+	auto found = route_of_clients(config, facts, routes, family);
+	if (!found)
+		return tl::unexpected(found.error());
+	if (found->route && may_leave_by(config, facts, found->route->index))
+		return Search{std::move(found->route)};
 	for (const DataPortState &port : facts) {
-		if (!may_leave_by(config, facts, port.index))
+		if (!may_leave_by(config, facts, port.index) || !found->rule.empty())
 			continue;
-		const auto gateway = routes.gateway_on(port.index, is_unknown, family);
+		const auto gateway = routes.gateway_on(port.index, false, family);
 		if (!gateway)
 			return tl::unexpected(gateway.error());
 		if (*gateway)
-			return Search{Route{port.interface, port.index, **gateway}, {}};
+			return Search{Route{port.interface, port.index, **gateway}};
 	}
-	return Search{{}, is_unknown ? std::string() : (*route)->interface};
+	return Search{{}, std::move(*found)};
 }
 
-std::string missing_route_fault(const std::string &outside, const std::string &winner, IpFamily family)
+std::string missing_route_fault(const std::string &outside, const ForwardedRoute &other, IpFamily family)
 {
 	const bool is_ipv6 = family == IpFamily::ipv6;
 	const char *label = is_ipv6 ? "IPv6 " : "";
-	if (!winner.empty())
-		return text("outbound ", label, "traffic is routed through ", winner, ", not through ",
-			    outside, ": give the default route on ", outside, " the lowest metric");
+	const std::string remedy =
+		other.rule.empty() ? "" : text("change the routing rule `", other.rule, '`');
+	if (other.route)
+		return text("outbound ", label, "traffic is routed through ", other.route->interface,
+			    ", not through ", outside, ": ",
+			    remedy.empty() ? text("give the default route on ", outside, " the lowest metric")
+					   : remedy,
+			    ", or make ", other.route->interface, " an outside port in dataplane.ports");
+	if (other.is_refused || !remedy.empty())
+		return text("the host's routing drops outbound ", label, "traffic: ",
+			    remedy.empty() ? "see `ip rule` and `ip route show table all`" : remedy);
 	return text("no ", label, "default route on ", outside, is_ipv6 ? ": ip -6" : ": ip",
 		    " route add default via GATEWAY dev ", outside);
 }
@@ -69,6 +80,7 @@ Result<EgressStatus> check_family(const DataplaneConfig &config, const Facts &fa
 	const auto found = search(config, facts, routes, family);
 	if (!found)
 		return tl::unexpected(found.error());
+	watch.stop_probing(family);
 	if (family == IpFamily::ipv6 && found->egress)
 		watch.note_ipv6_route();
 	const DataPortState *port = found->egress ? port_of(facts, found->egress->index) : nullptr;
@@ -76,12 +88,12 @@ Result<EgressStatus> check_family(const DataplaneConfig &config, const Facts &fa
 	    !fault.empty())
 		return EgressStatus{"nothing leaves: " + fault, {}};
 	if (!found->egress)
-		return EgressStatus{
-			missing_route_fault(outside_port(config).interface, found->winner, family), {}};
+		return EgressStatus{missing_route_fault(outside_port(config).interface, found->other, family),
+				    {}};
 	const Route &egress = *found->egress;
 	const std::string by = text(family == IpFamily::ipv6 ? "IPv6 by " : "by ", egress.interface);
 	if (family == IpFamily::ipv4 && port && !config.uplinks.empty() &&
-	    default_pool(config, facts, *port).empty())
+	    default_pool(config, facts, *port).empty() && !is_untranslated(config, *port))
 		return EgressStatus{text("nothing leaves: interface ", egress.interface,
 					 " has the route, but no SNAT address"),
 				    {}};
@@ -108,12 +120,39 @@ bool GatewayWatch::is_silent(const Route &egress, NeighbourState state, Instant 
 {
 	const std::scoped_lock lock(mutex_);
 	Watched &watched = watched_[static_cast<std::size_t>(family)];
-	if (egress != watched.egress || state == NeighbourState::usable)
-		watched = {egress, false, now};
+	if (egress != watched.egress)
+		watched = {.egress = egress, .answered = now};
+	watched.is_probed = true;
+	record(watched, state, now);
+	return watched.is_silent;
+}
+
+void GatewayWatch::record(Watched &watched, NeighbourState state, Instant now)
+{
+	if (state == NeighbourState::usable) {
+		watched.is_silent = false;
+		watched.answered = now;
+	}
 	if (state == NeighbourState::failed ||
 	    (state == NeighbourState::resolving && now - watched.answered >= reply_timeout))
 		watched.is_silent = true;
-	return watched.is_silent;
+}
+
+void GatewayWatch::probe(Routes &routes, Instant now)
+{
+	const std::scoped_lock lock(mutex_);
+	for (Watched &watched : watched_)
+		if (watched.is_probed)
+			record(watched,
+			       routes.neighbour(watched.egress.index, watched.egress.gateway)
+				       .value_or(NeighbourState::unknown),
+			       now);
+}
+
+void GatewayWatch::stop_probing(IpFamily family)
+{
+	const std::scoped_lock lock(mutex_);
+	watched_[static_cast<std::size_t>(family)].is_probed = false;
 }
 
 bool GatewayWatch::was_silent(const Route &egress) const

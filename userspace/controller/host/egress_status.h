@@ -29,6 +29,9 @@ public:
 	// Records the gateway's state and returns the result. A change of the route resets the history.
 	[[nodiscard]] bool is_silent(const Route &egress, NeighbourState state, Instant now,
 				     IpFamily family = IpFamily::ipv4);
+	// Queries and records the gateways that egress_status() has last found, without a route lookup.
+	void probe(Routes &routes, Instant now);
+	void stop_probing(IpFamily family); // until the next is_silent()
 	// Returns the last result for this route, or false if there is none.
 	[[nodiscard]] bool was_silent(const Route &egress) const;
 
@@ -45,8 +48,11 @@ private:
 	struct Watched {
 		Route egress{}; // of the last check
 		bool is_silent = false;
+		bool is_probed = false;
 		Instant answered{}; // or when it was first seen, if it never answered
 	};
+	static void record(Watched &watched, NeighbourState state, Instant now);
+
 	mutable std::mutex mutex_;
 	std::array<Watched, 2> watched_{}; // by IpFamily
 	std::atomic<bool> had_ipv6_route_ = false;

@@ -75,21 +75,32 @@ TEST_CASE_FIXTURE(Bench, "a default route by another interface wins over ours, a
 	routes.elsewhere = Route{"eth0", 9, ipv4(0x0a090001)};
 	routes.defaults = {{3, FakeRoutes::gateway_address}}; // with a higher metric
 	CHECK(fault() == "outbound traffic is routed through eth0, not through out0: give the default route "
-			 "on out0 the lowest metric");
+			 "on out0 the lowest metric, or make eth0 an outside port in dataplane.ports");
 	routes.gateways = {
 		{3, FakeRoutes::gateway_address}}; // a route to a specific network counts as intended
 	CHECK(check_egress().detail == "by out0 to gateway 203.0.113.9");
 }
 
-TEST_CASE_FIXTURE(Bench, "a black hole or a network of documentation addresses hides no default route")
+TEST_CASE_FIXTURE(Bench, "a default route into a tunnel is named, although it has no gateway")
 {
-	routes.elsewhere.reset();
 	routes.defaults = {{3, FakeRoutes::gateway_address}};
-	CHECK(check_egress().detail == "by out0 to gateway 203.0.113.9");
-	routes.elsewhere = Route{"mgmt", 9, {}};
-	CHECK(check_egress().detail == "by out0 to gateway 203.0.113.9");
-	routes.defaults = {{2, ipv4(0x0a000009)}};
-	CHECK(fault().starts_with("no default route on out0")); // an inside route does not count
+	routes.elsewhere = Route{"wg0", 9, {}};
+	CHECK(fault().starts_with("outbound traffic is routed through wg0"));
+}
+
+TEST_CASE_FIXTURE(Bench,
+		  "the gateway that was found is probed without a route lookup, until its route is gone")
+{
+	CHECK(fault().empty());
+	const Route egress = routes.elsewhere.value_or(Route());
+	routes.elsewhere.reset();
+	routes.gateway = NeighbourState::failed;
+	watch.probe(routes, clock.now());
+	CHECK(watch.was_silent(egress));
+	CHECK(fault().starts_with("no default route"));
+	routes.gateway = NeighbourState::usable;
+	watch.probe(routes, clock.now());
+	CHECK(watch.was_silent(egress));
 }
 
 TEST_CASE_FIXTURE(Bench, "a gateway is silent from the first failure until it answers, also during probes")

@@ -1,23 +1,25 @@
-// Keeps the kernel from forwarding packets past XDP, regardless of net.ipv4.ip_forward. Each IP family gets
-// two routing rules, after those of the local table (0) and of VRFs (1000):
+// Keeps the kernel from forwarding packets past XDP, regardless of net.ipv4.ip_forward, by two means:
 //
-//   1001: not iif lo lookup local    packets for this host still reach it
-//   1002: not iif lo blackhole       drops the rest; the host's own packets come from lo
+//   1. The routing rules of dataplane/routing/own_rules.h. They move ahead of the rules of other programs.
+//   2. An IPsec policy that blocks the direction `fwd`. No routing rule can bypass it, so it covers the time
+//      until the rules have moved, and the time in which neuwerkd does not run.
 //
-// The rules exist from the first start until `neuwerkd uninstall`. They also apply while neuwerkd is stopped
-// or misconfigured, and if forwarding is switched on. neuwerk-closed.service adds them at boot, before the
-// network is up.
+// Both exist from the first start until `neuwerkd uninstall`. neuwerk-closed.service adds them at boot,
+// before the network is up.
 #pragma once
 
 #include "base/result.h"
 
 namespace neuwerk::daemon {
 
-// Succeeds if the rules exist. Fails with forbidden without CAP_NET_ADMIN. A kernel without policy routing
-// relies on ip_forward alone.
+// Adds, moves and removes the routing rules as needed. Fails with forbidden without CAP_NET_ADMIN. A kernel
+// without policy routing relies on the other means. Safe from every thread.
+[[nodiscard]] Result<> repair_routing_rules();
+
+// Also adds the IPsec policy, if the kernel supports it.
 [[nodiscard]] Result<> close_forwarding();
 
-// Removes the rules, and returns whether there were any.
+// Removes both, and returns whether there was a rule.
 [[nodiscard]] Result<bool> open_forwarding();
 
 } // namespace neuwerk::daemon

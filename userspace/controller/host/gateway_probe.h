@@ -30,6 +30,10 @@ public:
 	{
 		return routes_.to(destination);
 	}
+	Result<ForwardedRoute> forward(const routing::Packet &packet) override
+	{
+		return routes_.forward(packet);
+	}
 	Result<std::optional<Address>> gateway_on(std::uint32_t interface_index, bool with_default,
 						  IpFamily family) override
 	{

@@ -1,6 +1,7 @@
 // Takes the instance lock, and changes and restores the host's kernel and NIC settings.
 #include "controller/host/host.h"
 
+#include "base/address.h"
 #include "base/files.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -24,6 +25,7 @@ constexpr const char *own_ports = "/proc/sys/net/ipv4/ip_local_port_range";
 // See dataplane/publish/corridor.cpp.
 constexpr const char *hurried_grace_periods = "/sys/kernel/rcu_expedited";
 
+constexpr const char *routing_upgrade_key = "upgrade:routing";
 constexpr std::string_view nic_key_prefix = "nic:"; // then the interface, a colon and the setting
 
 } // namespace
@@ -105,6 +107,26 @@ Result<> change_port_settings(HostBefore &before, const std::string &interface)
 			    !changed)
 				return tl::unexpected(changed.error());
 	return {};
+}
+
+// A change of ip_forward also changes accept_redirects, so the ports come second.
+void repair_settings(HostBefore &before, const DataplaneConfig &config)
+{
+	(void)change_settings(before);
+	for (const dataplane::PortSpec &port : config.ports) {
+		(void)change_port_settings(before, port.interface);
+		(void)ignore_client_routers(before, port);
+	}
+}
+
+void remember_routing_upgrade(HostBefore &before, std::int64_t time_s)
+{
+	before.remember(routing_upgrade_key, text(time_s));
+}
+
+std::int64_t routing_upgrade_time_s(const HostBefore &before)
+{
+	return parse_number(before.recall(routing_upgrade_key), UINT32_MAX).value_or(0);
 }
 
 void remember_nic_setting(HostBefore &before, const dataplane::NicSetting &old)

@@ -28,6 +28,11 @@ namespace neuwerk::daemon {
 // ARP only for the port's own addresses, which hides inside addresses from the outside. It also announces a
 // new MAC to neighbours. A missing port is skipped.
 [[nodiscard]] Result<> change_port_settings(HostBefore &before, const std::string &interface);
+// Applies the settings of the host and of all ports again, which other programs may have changed.
+void repair_settings(HostBefore &before, const DataplaneConfig &config);
+// Records the first start of a release that follows routing rules. The time is 0 on a new installation.
+void remember_routing_upgrade(HostBefore &before, std::int64_t time_s);
+[[nodiscard]] std::int64_t routing_upgrade_time_s(const HostBefore &before);
 // The offloads, queues and MTU that the dataplane changes. A driver that refuses an old value gets a warning.
 void remember_nic_setting(HostBefore &before, const dataplane::NicSetting &old);
 void restore_nic_settings(const HostBefore &before);

@@ -10,8 +10,6 @@
 #include <net/if.h>
 #include <net/if_arp.h>
 
-#include <linux/if.h> // It must follow net/if.h.
-
 #include <algorithm>
 #include <cerrno>
 
@@ -19,9 +17,9 @@ namespace neuwerk::daemon {
 
 namespace {
 
-constexpr int drain_limit_datagrams = 4096; // The socket stays readable if more are queued.
+constexpr unsigned carrier_flag = 1U << 16; // IFF_LOWER_UP; linux/if.h conflicts with net/if.h.
 
-// Each request names one interface, so other interfaces cost nothing. AddressWatch reports a change between
+// Each request names one interface, so other interfaces cost nothing. HostWatch reports a change between
 // two requests.
 Result<> read_link(DataPortState &port)
 {
@@ -31,7 +29,7 @@ Result<> read_link(DataPortState &port)
 		const netlink::Attributes xdp{attributes.payload(IFLA_XDP)};
 		port.index = static_cast<std::uint32_t>(link.ifi_index);
 		port.up = (link.ifi_flags & IFF_UP) != 0;
-		port.has_carrier = (link.ifi_flags & IFF_LOWER_UP) != 0;
+		port.has_carrier = (link.ifi_flags & carrier_flag) != 0;
 		port.has_neighbours = link.ifi_type != ARPHRD_NONE && link.ifi_type != ARPHRD_PPP;
 		port.mtu = attributes.u32(IFLA_MTU);
 		port.mac = attributes.get<netlink::Mac>(IFLA_ADDRESS).value_or(port.mac);
@@ -52,7 +50,8 @@ Result<> read_addresses(DataPortState &port, std::uint8_t family)
 	auto &addresses = family == AF_INET ? port.addresses : port.ipv6_addresses;
 	return netlink::list_addresses(port.index, family).map([&](const auto &listed) {
 		for (const netlink::InterfaceAddress &each : listed)
-			addresses.push_back({each.address, each.prefix_length, each.is_global});
+			addresses.push_back({each.address, each.prefix_length, each.is_global,
+					     each.peer == each.address ? Address() : each.peer});
 	});
 }
 
@@ -164,18 +163,6 @@ Result<> remove_host_address(std::uint32_t interface_index, Address address, std
 	const auto request = address_request(RTM_DELADDR, 0, interface_index, address, length);
 	return netlink::change(request, {EADDRNOTAVAIL, ENODEV}, "remove address", format_address(address))
 		.map([](bool) {});
-}
-
-Result<AddressWatch> AddressWatch::open()
-{
-	return netlink::Socket::open(NETLINK_ROUTE, RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR)
-		.map([](netlink::Socket socket) { return AddressWatch(std::move(socket)); });
-}
-
-void AddressWatch::drain()
-{
-	socket_.drain(
-		drain_limit_datagrams); // Lost notifications do no harm: the caller reads everything again.
 }
 
 } // namespace neuwerk::daemon

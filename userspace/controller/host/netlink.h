@@ -1,9 +1,8 @@
-// Reads and watches network interfaces over netlink, and adds and removes SNAT addresses.
+// Reads network interfaces over netlink, and adds and removes SNAT addresses.
 #pragma once
 
 #include "base/result.h"
 #include "controller/host/data_port_state.h"
-#include "base/netlink/netlink.h"
 
 #include <cstdint>
 #include <string>
@@ -26,20 +25,5 @@ namespace neuwerk::daemon {
 					std::uint8_t length = 0);
 [[nodiscard]] Result<> remove_host_address(std::uint32_t interface_index, Address address,
 					   std::uint8_t length = 0);
-
-// Readable whenever a link or an address of this network namespace changed.
-class AddressWatch {
-public:
-	[[nodiscard]] static Result<AddressWatch> open();
-	[[nodiscard]] int fd() const
-	{
-		return socket_.fd();
-	}
-	void drain(); // discards the notifications; the caller then calls read_port_states() again
-
-private:
-	explicit AddressWatch(netlink::Socket socket) : socket_(std::move(socket)) {}
-	netlink::Socket socket_;
-};
 
 } // namespace neuwerk::daemon

@@ -5,6 +5,8 @@
 #include "base/text.h"
 #include "controller/host/uplinks.h"
 
+#include <netinet/in.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -40,28 +42,38 @@ Result<std::optional<Stop>> stop_at_egress(const model::Packet &question, const 
 					   PacketRoute &path, nw_side wrong_side = NW_SIDE_INSIDE)
 {
 	const std::string destination = format_address(question.destination);
-	const auto route = routing.routes.to(question.destination);
+	const bool has_ports = question.protocol == IPPROTO_TCP || question.protocol == IPPROTO_UDP;
+	const auto found =
+		routing.routes.forward({question.source, question.destination, 0, question.protocol,
+					has_ports ? question.source_port : std::uint16_t{0},
+					has_ports ? question.destination_port : std::uint16_t{0}});
+	if (!found)
+		return tl::unexpected(found.error());
+	const std::optional<Route> &route = found->route;
+	const std::string by_rule = found->rule.empty() ? "" : text(" (routing rule ", found->rule, ')');
 	if (!route)
-		return tl::unexpected(route.error());
-	if (!*route)
-		return Stop{NW_VERDICT_dropped_no_next_hop, text("no route to ", destination)};
-	const DataPortState *port = port_of(routing.facts, (*route)->index);
+		return Stop{NW_VERDICT_dropped_no_next_hop, text("no route to ", destination, by_rule)};
+	const DataPortState *port = port_of(routing.facts, route->index);
 	if (!port)
 		return Stop{NW_VERDICT_dropped_no_next_hop,
-			    text("the route to ", destination, " leaves by ", (*route)->interface,
-				 ", which is not a data port")};
+			    text("the route to ", destination, " leaves by ", route->interface,
+				 ", which is not a data port", by_rule)};
+	path.masqueraded = masquerade_address(
+		port->addresses,
+		netlink::NextHop{route->index, route->gateway}.ipv4_neighbour(question.destination));
 	path.egress = port->interface;
-	path.gateway = (*route)->gateway.is_unspecified() ? "" : format_address((*route)->gateway);
+	path.gateway = route->gateway.is_unspecified() ? "" : format_address(route->gateway);
 	if (side_of(routing, *port) == wrong_side)
-		return wrong_side == NW_SIDE_INSIDE ? Stop{NW_VERDICT_dropped_east_west,
-							   text("the route to ", destination,
-								" uses the inside port ", port->interface)}
-						    : Stop{NW_VERDICT_dropped_wrong_side,
-							   text("the route to ", destination,
-								" uses the outside port ", port->interface)};
+		return wrong_side == NW_SIDE_INSIDE
+			       ? Stop{NW_VERDICT_dropped_east_west,
+				      text("the route to ", destination, " uses the inside port ",
+					   port->interface, by_rule)}
+			       : Stop{NW_VERDICT_dropped_wrong_side,
+				      text("the route to ", destination, " uses the outside port ",
+					   port->interface, by_rule)};
 	if (const std::string fault = link_fault(*port); !fault.empty())
 		return Stop{NW_VERDICT_dropped_no_next_hop, fault};
-	const auto silent = is_silent(**route, question.destination, routing);
+	const auto silent = is_silent(*route, question.destination, routing);
 	if (!silent)
 		return tl::unexpected(silent.error());
 	if (*silent)
@@ -69,7 +81,7 @@ Result<std::optional<Stop>> stop_at_egress(const model::Packet &question, const 
 			    text(path.gateway.empty() ? destination : "gateway " + path.gateway,
 				 " does not answer ",
 				 resolution_protocol(path.gateway.empty() ? question.destination
-									  : (*route)->gateway),
+									  : route->gateway),
 				 " on ", port->interface)};
 	return std::nullopt;
 }
@@ -129,7 +141,9 @@ Result<PacketRoute> find_egress(const model::Packet &question, const RoutingCont
 		return path;
 	}
 	if (routing.config.snat_mode == NW_SNAT_NONE || !question.source.is_ipv4() ||
-	    is_exempt(routing.config, question.destination))
+	    is_exempt(routing.config, question.destination) ||
+	    is_untranslated(routing.config,
+			    *std::ranges::find(routing.facts, path.egress, &DataPortState::interface)))
 		return path;
 	const auto settings = settings_of(routing.config, routing.facts);
 	if (!settings)

@@ -18,6 +18,7 @@ struct PacketRoute {
 	std::string egress;           // the egress port; empty: none
 	std::string gateway;          // empty with an egress: the destination itself is the neighbour
 	std::string external_address; // the source after SNAT; empty: unchanged, or not known yet
+	Address masqueraded = {};     // the source that masquerade would take
 	std::optional<Stop> stop;     // nullopt: no known reason for a drop
 };
 

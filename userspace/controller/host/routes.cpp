@@ -2,6 +2,7 @@
 #include "controller/host/routes.h"
 
 #include "base/netlink/tables.h"
+#include "dataplane/routing/routing.h"
 
 #include <net/if.h>
 
@@ -12,44 +13,66 @@ namespace {
 // The kernel probes a neighbour for 3 s before it gives up. `ip neigh flush` sets NUD_FAILED at once.
 constexpr auto probe_time_min = std::chrono::seconds(2);
 
+std::optional<Route> route_of(const netlink::NextHop &hop)
+{
+	std::array<char, IF_NAMESIZE> name{};
+	if (hop.ifindex == 0 || !if_indextoname(hop.ifindex, name.data()))
+		return std::nullopt;
+	return Route{name.data(), hop.ifindex, hop.gateway};
+}
+
+// Host routes do not count, because DHCP clients add them for DNS and time servers. Nor do the routes that
+// the kernel ignores for lack of a carrier.
+Result<std::optional<Address>> first_gateway(std::uint32_t interface_index, bool with_default,
+					     IpFamily family, std::uint8_t table)
+{
+	const std::uint8_t wanted = family == IpFamily::ipv4 ? AF_INET : AF_INET6;
+	const int host_length = family == IpFamily::ipv4 ? 32 : 128;
+	std::optional<Address> gateway;
+	bool is_found = false;
+	const auto parse = [&](const netlink::Message &message) {
+		const auto route = message.body<rtmsg>();
+		// A kernel without IPv6 lists the other families instead.
+		if (route.rtm_family != wanted || route.rtm_dst_len == host_length ||
+		    (route.rtm_flags & RTNH_F_DEAD) != 0 || (route.rtm_dst_len == 0 && !with_default))
+			return;
+		const auto hop = netlink::next_hop_of(message);
+		is_found = hop && (!hop->gateway.is_unspecified() || hop->ifindex == 0);
+		if (is_found)
+			gateway = hop->gateway;
+	};
+	return netlink::dump_matching(netlink::route_dump(interface_index, wanted, table), parse, is_found)
+		.map([&](int) { return gateway; });
+}
+
 class KernelRoutes final : public Routes {
 public:
 	Result<std::optional<Route>> to(Address destination) override
 	{
-		std::optional<Route> found;
-		const auto parse = [&](const netlink::Message &route) {
-			const auto hop = netlink::next_hop_of(route);
-			if (std::array<char, IF_NAMESIZE> name{};
-			    hop && if_indextoname(hop->ifindex, name.data()))
-				found = {name.data(), hop->ifindex, hop->gateway};
-		};
-		return netlink::ask(netlink::route_lookup(destination), parse).map([&](int) {
-			return found;
+		return router_.route_of_host(destination).map([](const auto &found) {
+			return route_of(found.hop);
 		});
 	}
 
-	// Host routes do not count, because DHCP clients add them for DNS and time servers. Nor do the
-	// routes that the kernel ignores for lack of a carrier.
+	Result<ForwardedRoute> forward(const routing::Packet &packet) override
+	{
+		return router_.route(packet).map([](const routing::ForwardedRoute &found) {
+			return ForwardedRoute{route_of(found.hop), found.outcome == routing::Outcome::refused,
+					      found.rule ? netlink::format_rule(*found.rule) : ""};
+		});
+	}
+
 	Result<std::optional<Address>> gateway_on(std::uint32_t interface_index, bool with_default,
 						  IpFamily family) override
 	{
-		const std::uint8_t wanted = family == IpFamily::ipv4 ? AF_INET : AF_INET6;
-		const int host_length = family == IpFamily::ipv4 ? 32 : 128;
-		std::optional<Address> gateway;
-		bool is_found = false;
-		const auto parse = [&](const netlink::Message &message) {
-			const auto route = message.body<rtmsg>();
-			// A kernel without IPv6 lists the other families instead.
-			if (route.rtm_family != wanted || route.rtm_dst_len == host_length ||
-			    (route.rtm_flags & RTNH_F_DEAD) != 0 || (route.rtm_dst_len == 0 && !with_default))
-				return;
-			const auto hop = netlink::next_hop_of(message);
-			is_found = hop && (!hop->gateway.is_unspecified() || hop->ifindex == 0);
-			if (is_found)
-				gateway = hop->gateway;
-		};
-		return netlink::dump_matching(netlink::route_dump(interface_index, wanted), parse, is_found)
-			.map([&](int) { return gateway; });
+		return first_gateway(interface_index, with_default, family, RT_TABLE_MAIN);
+	}
+
+	bool has_gateway_in_any_table(std::uint32_t interface_index, IpFamily family) override
+	{
+		return first_gateway(interface_index, true, family, RT_TABLE_UNSPEC)
+			.value_or(std::nullopt)
+			.has_value();
 	}
 
 	Result<NeighbourState> neighbour(std::uint32_t interface_index, Address address) override
@@ -74,13 +97,16 @@ public:
 			netlink::NeighbourEntry{*socket, interface_index, address}.manage(NLM_F_CREATE |
 											  NLM_F_REPLACE);
 	}
+
+private:
+	routing::Router router_;
 };
 
 } // namespace
 
 Routes &kernel_routes()
 {
-	static KernelRoutes routes; // stateless
+	static KernelRoutes routes;
 	return routes;
 }
 

@@ -3,6 +3,7 @@
 
 #include "base/result.h"
 #include "base/ip.h"
+#include "dataplane/routing/rule_set.h"
 
 #include <cstdint>
 #include <optional>
@@ -29,6 +30,12 @@ struct Route {
 	bool operator==(const Route &) const = default;
 };
 
+struct ForwardedRoute {
+	std::optional<Route> route;
+	bool is_refused = false; // A route or a rule drops the packet.
+	std::string rule = {};   // the deciding one, if this host's own packets meet other rules
+};
+
 enum class NeighbourState {
 	unknown,   // no recent request
 	resolving, // a request is pending
@@ -43,10 +50,25 @@ public:
 	// Returns nullopt if the destination is unreachable or local.
 	[[nodiscard]] virtual Result<std::optional<Route>> to(Address destination) = 0;
 
+	// The same for a packet that Neuwerk forwards, by the routing rules.
+	[[nodiscard]] virtual Result<ForwardedRoute> forward(const routing::Packet &packet)
+	{
+		return to(packet.destination).map([](std::optional<Route> route) {
+			return ForwardedRoute{std::move(route)};
+		});
+	}
+
 	// Returns the gateway of the first route on this interface that leads beyond its connected networks,
 	// or nullopt. It is unspecified for a multipath route. `with_default` includes the default route.
 	[[nodiscard]] virtual Result<std::optional<Address>>
 	gateway_on(std::uint32_t interface_index, bool with_default, IpFamily family) = 0;
+
+	// Whether any routing table has a route through a gateway on this interface.
+	[[nodiscard]] virtual bool has_gateway_in_any_table(std::uint32_t /*interface_index*/,
+							    IpFamily /*family*/)
+	{
+		return false;
+	}
 
 	[[nodiscard]] virtual Result<NeighbourState> neighbour(std::uint32_t interface_index,
 							       Address address) = 0;

@@ -10,6 +10,16 @@ namespace neuwerk::daemon {
 						const DataPortState &uplink);
 [[nodiscard]] std::vector<Address> default_pool(const DataplaneConfig &config, const Facts &facts);
 
+// Returns the addresses of an uplink with `snat: auto` that masquerade takes for other next hops than the
+// default gateway.
+[[nodiscard]] std::vector<Address> further_addresses(const DataplaneConfig &config, const Facts &facts,
+						     const DataPortState &uplink);
+// As netlink::masquerade_address().
+[[nodiscard]] Address masquerade_address(std::span<const PortAddress> addresses, const Address &next_hop);
+
+// Whether the uplink has `snat: none`, while others translate.
+[[nodiscard]] bool is_untranslated(const DataplaneConfig &config, const DataPortState &uplink);
+
 // An address that no further uplink has belongs to the first one.
 [[nodiscard]] const DataPortState &uplink_of(const Address &external, const DataplaneConfig &config,
 					     const Facts &facts);

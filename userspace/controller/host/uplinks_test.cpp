@@ -69,11 +69,45 @@ TEST_CASE("an uplink without an address borrows none, unless it is unnumbered")
 	CHECK(carried(uplinks_file(""), facts) == "203.0.113.1 |203.0.113.1 |");
 }
 
+TEST_CASE("an uplink without NAT has no external address")
+{
+	const std::string file = uplinks_file("snat: None");
+	CHECK(carried(file) == "203.0.113.1 ||");
+	const auto settings =
+		settings_of(parse_config(explain_config(file).value()).value().dataplane, two_uplinks())
+			.value();
+	CHECK((!settings.is_untranslated[1] && settings.is_untranslated[2]));
+}
+
+TEST_CASE("snat: auto has the first address of each network, and that of the gateway's comes first")
+{
+	Facts facts = two_uplinks();
+	facts[1].gateway = ipv4(0xcb007109);
+	facts[1].addresses = {{ipv4(0xc0a86402), 24, true},
+			      {ipv4(0xa9fe0001), 16, false},
+			      {ipv4(0xcb007101), 24, true},
+			      {ipv4(0xcb007102), 28, true},
+			      {ipv4(0x01000001), 32, true}};
+	CHECK(carried(uplinks_file(""), facts) == "203.0.113.1 192.168.100.2 |192.0.2.1 |");
+	CHECK(settings_of(parse_config(uplinks_file("")).value().dataplane, facts)
+		      .value()
+		      .externals_by_next_hop == 0b101);
+	CHECK(carried(uplinks_file("snat: auto", "snat: 2.0.0.1"), facts) == "2.0.0.1 |192.0.2.1 |");
+	facts[1].addresses.push_back({ipv4(0x64400002), 32, true, ipv4(0x64400001)});
+	facts[1].gateway = ipv4(0x64400001);
+	CHECK(carried(uplinks_file(""), facts) == "100.64.0.2 192.168.100.2 203.0.113.1 |192.0.2.1 |");
+	for (std::uint32_t network = 1; network < 20; network++)
+		facts[2].addresses.push_back({ipv4(0x05000001 + (network << 8)), 24, true});
+	CHECK(settings_of(parse_config(uplinks_file("")).value().dataplane, facts).value().external.size() ==
+	      NW_EXTERNAL_LIMIT);
+}
+
 TEST_CASE("a wrong key snat or exempt is refused with its cause")
 {
 	const struct {
 		const char *second, *dataplane, *cause;
-	} cases[] = {{"snat: none", "", "see dataplane.nat.exempt"},
+	} cases[] = {{"snat: nome", "", "is not auto, shared, none or an IPv4 address"},
+		     {"snat: [none, 1.0.0.1]", "", "only addresses"},
 		     {"snat: []", "", "at least one"},
 		     {"snat: [auto, 1.0.0.1]", "", "only addresses"},
 		     {"snat: auto", "snat: none", "port out1 has a key snat"},

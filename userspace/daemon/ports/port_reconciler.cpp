@@ -4,12 +4,20 @@
 #include "base/log.h"
 #include "base/text.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace neuwerk::daemon {
 
+bool PortReconciler::is_due()
+{
+	return !fault_.empty() || ++idle_periods_ >= idle_period_count ||
+	       std::ranges::any_of(announcements_left_, [](int count) { return count != 0; });
+}
+
 void PortReconciler::reconcile()
 {
+	idle_periods_ = 0;
 	const dataplane::PortsState ports = deps_.enforcer.reconcile_ports();
 	const auto followed = follow_addresses();
 	if (ports.is_new) {
@@ -48,8 +56,10 @@ void PortReconciler::announce_changes(const Facts &now)
 	const Facts &before = deps_.control.facts();
 	for (std::size_t i = 0; i < now.size() && i < before.size(); i++) {
 		const DataPortState &port = now[i];
-		if (!link_fault(port).empty() || !port.has_neighbours)
+		if (!link_fault(port).empty() || !port.has_neighbours) {
+			announcements_left_[i] = 0;
 			continue;
+		}
 		if (port.index != before[i].index || port.mac != before[i].mac ||
 		    port.addresses != before[i].addresses || !link_fault(before[i]).empty())
 			announcements_left_[i] = announcement_count;

@@ -1,4 +1,4 @@
-// Compares the data ports with their configuration after each netlink event and twice a second.
+// Compares the data ports with their configuration after each netlink event.
 //
 // The datapath restores a changed program, mode, MAC or MTU. A changed address goes to the policy controller
 // and is announced to the neighbours. A replaced device gets a new poller, because its sockets are gone.
@@ -15,6 +15,7 @@ namespace neuwerk::daemon {
 class PortReconciler {
 public:
 	static constexpr Duration period = std::chrono::milliseconds(500);
+	static constexpr int idle_period_count = 10;
 	// How often a changed address or MAC is announced, since one announcement may be lost.
 	static constexpr int announcement_count = 3;
 
@@ -30,8 +31,11 @@ public:
 	};
 	explicit PortReconciler(Dependencies deps) : deps_(std::move(deps)) {}
 
-	// Call it on the event loop.
+	// Call both on the event loop.
 	void reconcile();
+	// Call it in each period. It returns true while a fault or an announcement is pending, and now and
+	// then for the changes that netlink does not report.
+	[[nodiscard]] bool is_due();
 
 private:
 	[[nodiscard]] Result<> follow_addresses();
@@ -39,6 +43,7 @@ private:
 
 	Dependencies deps_;
 	std::array<int, NW_PORT_LIMIT> announcements_left_{};
+	int idle_periods_ = 0;
 	std::string fault_; // the last one that was logged
 };
 

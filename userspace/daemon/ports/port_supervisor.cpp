@@ -19,7 +19,8 @@ using namespace std::chrono_literals;
 constexpr auto supervise_period = 100ms; // SIGCHLD also reports the end of the poller.
 constexpr auto gateway_period = 150ms;
 constexpr auto flow_table_period = 100ms;
-constexpr auto routing_rule_period = 5s; // Another program may delete the rules that block forwarding.
+constexpr auto settings_period = 30s; // Netlink reports only some of the kernel settings.
+constexpr auto route_pause = 250ms, settings_pause = 100ms;
 
 // Applies the kernel settings to each new device, and adds the static SNAT address.
 Result<> prepare_host(const Config &config, Files &files, const Facts &now, const Facts &before)
@@ -89,30 +90,51 @@ Result<> PortSupervisor::start(Phase phase)
 		return {};
 	if (config_.run_poller)
 		context_.poller.take_over([this](Duration time) { return context_.startup.wait(time); });
-	return context_.startup.retry("data ports", [this] {
-		return AddressWatch::open().map([this](AddressWatch &&watch) {
-			watch_.emplace(std::move(watch));
-			start_timers();
+	return context_.startup.retry("data ports",
+				      [this] { return start_watches().map([this] { start_timers(); }); });
+}
+
+Result<> PortSupervisor::start_watches()
+{
+	EventLoop &loop = context_.loop;
+	const auto reconcile = [this] { this->reconcile(); };
+	return link_watch_.start(loop, HostWatch::links_and_addresses | RTMGRP_TC, {}, reconcile)
+		.and_then([&] {
+			return route_watch_.start(loop, HostWatch::routes | HostWatch::rules, route_pause,
+						  reconcile);
+		})
+		.and_then([&] {
+			return settings_watch_.start(loop, HostWatch::settings, settings_pause,
+						     [this] { repair_host_settings(); });
 		});
-	});
+}
+
+// The egress status tells the watch which gateways to probe.
+void PortSupervisor::reconcile()
+{
+	reconciler_.reconcile();
+	(void)egress_status(config_, controller_.facts(), probed_routes(), status_.monitor().gateways(),
+			    context_.clock.now());
+}
+
+void PortSupervisor::repair_host_settings()
+{
+	HostBefore before(context_.files, context_.config.paths.state, true);
+	repair_settings(before, config_);
 }
 
 void PortSupervisor::start_timers()
 {
 	EventLoop &loop = context_.loop;
-	const auto reconcile = [this] {
-		watch_->drain();
-		reconciler_.reconcile();
-	};
-	loop.on_readable(watch_->fd(), reconcile);
-	loop.every(PortReconciler::period, reconcile);
+	loop.every(PortReconciler::period, [this] {
+		if (reconciler_.is_due())
+			reconcile();
+	});
 	reconcile();
 	loop.every(flow_table_period, [this] { context_.enforcer.tend_flow_table(); });
-	loop.every(routing_rule_period, [] { (void)close_forwarding(); }); // The start has logged a failure.
-	loop.every(gateway_period, [this] {
-		(void)egress_status(config_, controller_.facts(), probed_routes(),
-				    status_.monitor().gateways(), context_.clock.now());
-	});
+	loop.every(settings_period, [this] { repair_host_settings(); });
+	loop.every(gateway_period,
+		   [this] { status_.monitor().gateways().probe(probed_routes(), context_.clock.now()); });
 	if (!config_.run_poller)
 		return;
 	const auto supervise = [this] { context_.poller.supervisor.tick(); };

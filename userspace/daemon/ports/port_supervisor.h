@@ -2,7 +2,7 @@
 #pragma once
 
 #include "controller/policy/policy_component.h"
-#include "controller/host/netlink.h"
+#include "controller/host/host_watch.h"
 #include "daemon/ports/port_reconciler.h"
 
 namespace neuwerk::daemon {
@@ -18,14 +18,17 @@ public:
 
 private:
 	[[nodiscard]] PortReconciler::Dependencies reconciler_dependencies();
+	[[nodiscard]] Result<> start_watches();
 	void start_timers();
+	void reconcile();
+	void repair_host_settings();
 
 	Context &context_;
 	const DataplaneConfig &config_;
 	PolicyController &controller_;
 	Status &status_;
 	PortReconciler reconciler_;
-	std::optional<AddressWatch> watch_;
+	HostWatch link_watch_, route_watch_, settings_watch_;
 };
 
 } // namespace neuwerk::daemon

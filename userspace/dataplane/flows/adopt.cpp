@@ -71,7 +71,7 @@ bool Tracker::adopt_flow(std::uint32_t outbound, const nw_flow_line &line, std::
 		return false;
 	if (!next_hops_.hold(in->line.next_hop))
 		return false;
-	if (!(line.zone & NW_FLOW_HAIRPIN) && !next_hops_.hold(line.next_hop)) {
+	if (line.next_hop != 0 && !next_hops_.hold(line.next_hop)) { // 0: a hairpin, or a diverted route
 		next_hops_.release(in->line.next_hop);
 		return false;
 	}

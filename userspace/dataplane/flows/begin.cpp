@@ -83,7 +83,8 @@ nw_verdict Tracker::plan(Visit &visit, nw_flow_line &line)
 	if (is_exempt)
 		line.external = NW_NOT_TRANSLATED;
 	if (is_internal(memory_, passage.generation, tuple.destination) &&
-	    !(is_exempt && routes().is_behind_uplink(tuple.destination))) {
+	    !(is_exempt && routes().is_behind_uplink(
+				   line, static_cast<std::uint8_t>(passage.port - memory_.config->port)))) {
 		line.zone |= NW_FLOW_INTERNAL;
 		line.external = NW_NOT_TRANSLATED;
 	}
@@ -146,8 +147,16 @@ Outcome Tracker::choose_route(Visit &visit, const nw_flow_line &line, Route &rou
 	std::optional<std::uint8_t> ingress; // A copy from the other node of a pair has none.
 	if (visit.passage.port)
 		ingress = visit.passage.port - memory_.config->port;
-	route.outbound = is_hairpin ? 0 : routes().towards_remote(line, ingress);
-	route.inbound = next_hops_.resolve(model::from_abi(line.inside));
+	if (ingress && !is_inbound) {
+		route.outbound = is_hairpin ? 0 : next_hops_.resolve_flow(line, false, *ingress);
+		route.inbound = routes().towards_inside(line, routes().port_of(route.outbound));
+	} else {
+		route.inbound = ingress ? routes().towards_inside(line, *ingress)
+					: next_hops_.resolve(model::from_abi(line.inside));
+		route.outbound =
+			is_hairpin ? 0
+				   : routes().towards_remote(line, routes().port_of(route.inbound), ingress);
+	}
 	visit.next_hop = is_inbound ? route.inbound : route.outbound;
 	if (ingress && routes().is_spoofed(line, is_inbound ? route.outbound : route.inbound, *ingress))
 		return {NW_VERDICT_dropped_wrong_side};
@@ -161,7 +170,7 @@ Outcome Tracker::choose_route(Visit &visit, const nw_flow_line &line, Route &rou
 		// Only a new egress flow has no address yet.
 		if (const std::uint8_t egress = routes().port_of(route.outbound);
 		    (is_inbound || !ingress) && egress != ingress &&
-		    !may_leave_through(memory_.config->port[egress], line))
+		    !may_leave_through(*memory_.config, egress, line))
 			return {NW_VERDICT_dropped_no_next_hop};
 	}
 	return routes().check(route.inbound, NW_SIDE_OUTSIDE, is_inbound ? ip_bytes : 0);
@@ -172,17 +181,22 @@ nw_verdict Tracker::claim(const Admission::Request &request, const Route &route)
 {
 	nw_flow_line &line = request.flow;
 	const bool is_inbound = line.zone & NW_FLOW_INBOUND;
+	const bool is_hairpin = line.zone & NW_FLOW_HAIRPIN;
+	const nw_config &config = *memory_.config;
+	const std::uint8_t uplink =
+		is_hairpin ? uplink_of_external(config, index_of_external(config, line.remote).value_or(0))
+			   : routes().port_of(route.outbound);
+	if (config.port[uplink].is_untranslated && !is_inbound)
+		line.external = NW_NOT_TRANSLATED;
 	const bool needs_snat = line.external != NW_NOT_TRANSLATED && !is_inbound;
 	if (needs_snat) {
-		const nw_config &config = *memory_.config;
-		const std::uint8_t uplink =
-			line.zone & NW_FLOW_HAIRPIN
-				? uplink_of_external(config,
-						     index_of_external(config, line.remote).value_or(0))
-				: routes().port_of(route.outbound);
-		const auto external = external_of(memory_, line.inside, uplink);
+		auto external = external_of(memory_, line.inside, uplink);
 		if (!external)
 			return NW_VERDICT_dropped_no_snat_address;
+		if (config.externals_by_next_hop >> *external & 1 && !is_hairpin)
+			external = external_for_next_hop(
+				config, *external,
+				next_hops_.masquerade_address(route.outbound, model::from_abi(line.remote)));
 		line.external = *external;
 	}
 	if (const nw_verdict refusal = admission_.admit(request); refusal != NW_UNDECIDED)

@@ -71,4 +71,13 @@ std::optional<std::uint8_t> external_of(const DataplaneMemory &memory, const nw_
 	return best;
 }
 
+std::uint8_t external_for_next_hop(const nw_config &config, std::uint8_t external, const Address &masqueraded)
+{
+	const std::uint32_t choices = config.externals_by_next_hop;
+	for (std::uint8_t i = 0; choices >> external & 1 && i < NW_EXTERNAL_LIMIT; i++)
+		if (choices >> i & 1 && model::from_abi(config.external[i]) == masqueraded)
+			return i;
+	return external;
+}
+
 } // namespace neuwerk::dataplane

@@ -11,4 +11,9 @@ namespace neuwerk::dataplane {
 [[nodiscard]] std::optional<std::uint8_t> external_of(const DataplaneMemory &memory, const nw_address &client,
 						      std::uint8_t uplink);
 
+// Replaces the result of external_of() by the address that masquerade would take, if both are in
+// nw_config.externals_by_next_hop.
+[[nodiscard]] std::uint8_t external_for_next_hop(const nw_config &config, std::uint8_t external,
+						 const Address &masqueraded);
+
 } // namespace neuwerk::dataplane

@@ -190,10 +190,10 @@ bool FlowAccess::answers_forbidden() const
 void FlowAccess::end(const TcpFlow &flow, std::uint64_t now_ns)
 {
 	const Tracker::Pair pair{flow.index, tracker_.notes_.partner(flow.index)};
-	tracker_.end(pair, flow.out,
-		     tracker_.has_lost_address(pair, flow.out, now_ns) ? NW_END_address_changed
-								       : NW_END_policy_deny,
-		     now_ns);
+	const bool has_moved =
+		tracker_.has_lost_address(pair, flow.out) ||
+		(tracker_.notes_.route_loss(pair.inbound) && !(flow.out.seen & NW_SEEN_DENIED));
+	tracker_.end(pair, flow.out, has_moved ? NW_END_address_changed : NW_END_policy_deny, now_ns);
 }
 
 std::string FlowAccess::name_of(const TcpFlow &flow) const

@@ -3,7 +3,6 @@
 
 #include "dataplane/flows/flow_event.h"
 #include "dataplane/flows/flow_plan.h"
-#include "dataplane/flows/flow_routes.h"
 #include "dataplane/flows/flow_state.h"
 #include "dataplane/flows/inspection.h"
 
@@ -17,13 +16,6 @@
 namespace neuwerk::dataplane {
 
 namespace {
-
-// NW_TRAFFIC_BYTES_BITS relies on it.
-constexpr std::uint64_t longest_look_ns = 10'000'000'000;
-
-// After routes changed, a flow gets this long to find its new next hops resolved: at least three looks.
-constexpr std::uint64_t route_doubt_ns = 3 * longest_look_ns + tick_ns;
-constexpr std::uint64_t takeover_wait_ns = 4'000'000'000;
 
 // A dead line may be reclaimed when it is older than dead_rest_ticks.
 constexpr std::uint64_t rest_ns = (dead_rest_ticks + 1) * tick_ns;
@@ -157,8 +149,8 @@ void Tracker::look_at_flow(Pair pair, const nw_flow_line &out, std::uint64_t now
 	notes_.harvest(pair.outbound, out.traffic);
 	notes_.harvest(pair.inbound, in.traffic);
 	const bool is_denied = (out.seen | in.seen) & NW_SEEN_DENIED;
-	const bool awaits_peer = !is_denied && awaits_takeover(out, now_ns);
-	if (is_denied || (!awaits_peer && has_lost_address(pair, out, now_ns))) {
+	const Uplink uplink = is_denied ? Uplink::lost : check_uplink(pair, out, in, now_ns);
+	if (uplink == Uplink::lost || (uplink != Uplink::awaited_from_peer && has_lost_address(pair, out))) {
 		const bool is_connected = out.protocol == NW_PROTOCOL_TCP &&
 					  out.seen & in.seen & NW_SEEN_PACKET &&
 					  flow_state(out, in.seen) != NW_STATE_closing;
@@ -174,15 +166,9 @@ void Tracker::look_at_flow(Pair pair, const nw_flow_line &out, std::uint64_t now
 		if (const auto rule = rule_of(memory_, out))
 			admission_.regroup(pair.inbound, out, rule->group);
 	}
-	if (routes_are_in_doubt(now_ns)) {
-		if (!(out.zone & NW_FLOW_HAIRPIN) && !awaits_peer)
-			follow_route(pair.outbound, out,
-				     routes().towards_remote(out, routes().port_of(out.next_hop)),
-				     wrong_side_of_remote(out));
-		follow_route(pair.inbound, in, next_hops_.resolve(model::from_abi(out.inside)),
-			     NW_SIDE_OUTSIDE);
-	}
-	if (awaits_peer && now_ns < routes_changed_ns_ + takeover_wait_ns)
+	if (uplink == Uplink::awaited)
+		return wheel_.schedule(pair.outbound, now_ns + uplink_check_period_ns);
+	if (uplink == Uplink::awaited_from_peer && now_ns < routes_changed_ns_ + takeover_wait_ns)
 		return wheel_.schedule(pair.outbound, routes_changed_ns_ + takeover_wait_ns);
 	if (observer_ && follow_lease(pair, out, in, now_ns))
 		return;
@@ -205,23 +191,10 @@ void Tracker::look_at_flow(Pair pair, const nw_flow_line &out, std::uint64_t now
 
 // After a change of the SNAT address, answers to the old one find no entry, and the port may be given out
 // again for the new one.
-bool Tracker::has_lost_address(Pair pair, const nw_flow_line &out, std::uint64_t now_ns)
+bool Tracker::has_lost_address(Pair pair, const nw_flow_line &out) const
 {
 	const auto answered = table_.find(nw_inbound_tuple(&out, memory_.config));
-	return !answered || answered->index != pair.inbound ||
-	       (routes_are_in_doubt(now_ns) && routes().has_lost_uplink(out));
-}
-
-// In a pair, a flow outlives its uplink, because the peer may still have that one. The active node waits for
-// a takeover, and the standby keeps the flow for its own next one.
-bool Tracker::awaits_takeover(const nw_flow_line &out, std::uint64_t now_ns)
-{
-	const FlowObserver *observer = observer_;
-	if (!observer || !routes_are_in_doubt(now_ns) || !routes().has_lost_uplink(out) ||
-	    (now_ns >= routes_changed_ns_ + takeover_wait_ns && !observer->is_standby(now_ns)))
-		return false;
-	routes_doubted_until_ns_ = now_ns + route_doubt_ns;
-	return true;
+	return !answered || answered->index != pair.inbound;
 }
 
 // Returns true if the peer decides when this flow ends.
@@ -257,29 +230,6 @@ bool Tracker::policy_is_new(std::uint64_t now_ns)
 		policy_is_new_until_ns_ = now_ns + longest_look_ns + 2 * tick_ns;
 	}
 	return now_ns < policy_is_new_until_ns_;
-}
-
-// Every flow is looked at in this time, so no flow needs to remember which routes it knows.
-bool Tracker::routes_are_in_doubt(std::uint64_t now_ns)
-{
-	if (const std::uint32_t epoch = next_hops_.route_epoch(); epoch != route_epoch_) {
-		route_epoch_ = epoch;
-		routes_changed_ns_ = now_ns;
-		routes_doubted_until_ns_ = now_ns + route_doubt_ns;
-	}
-	return now_ns < routes_doubted_until_ns_;
-}
-
-// A new next hop counts once it is resolved and on the right side; until then the old one is no worse.
-void Tracker::follow_route(std::uint32_t index, const nw_flow_line &line, std::uint16_t next_hop,
-			   nw_side wrong_side)
-{
-	if (next_hop == line.next_hop || routes().check(next_hop, wrong_side, 0).verdict != NW_UNDECIDED)
-		return;
-	if (!next_hops_.hold(next_hop))
-		return;
-	table_.set_next_hop(index, next_hop);
-	next_hops_.release(line.next_hop);
 }
 
 // Outbound first: from then on nothing of the flow leaves.

@@ -8,6 +8,7 @@ namespace neuwerk::dataplane {
 namespace {
 
 constexpr std::uint32_t begun_bit = 1u << 31, harvested_bit = 1u << 30, partner_mask = harvested_bit - 1;
+constexpr std::uint32_t route_loss_bit = 1u << 17, loss_tick_shift = 18, loss_packets_shift = 22;
 constexpr std::uint32_t no_partner = 0xffffffff;
 constexpr std::uint64_t bytes_mask = (std::uint64_t{1} << NW_TRAFFIC_BYTES_BITS) - 1;
 // The upper four bits of both counts: while they are 0, neither wraps before the next harvest.
@@ -87,7 +88,24 @@ void FlowNotes::set_account(std::uint32_t inbound, FlowAccount account)
 FlowAccount FlowNotes::account(std::uint32_t inbound) const
 {
 	const std::uint32_t value = words_[inbound].value;
-	return {static_cast<std::uint16_t>(value), value >> 16 != 0};
+	return {static_cast<std::uint16_t>(value), (value >> 16 & 1) != 0};
+}
+
+void FlowNotes::set_route_loss(std::uint32_t inbound, std::optional<RouteLoss> loss)
+{
+	std::uint32_t value = words_[inbound].value & (route_loss_bit - 1);
+	if (loss)
+		value |= route_loss_bit | loss->tick % RouteLoss::tick_modulus << loss_tick_shift |
+			 loss->packets << loss_packets_shift;
+	nw_store(&words_[inbound].value, value);
+}
+
+std::optional<RouteLoss> FlowNotes::route_loss(std::uint32_t inbound) const
+{
+	const std::uint32_t value = words_[inbound].value;
+	if (!(value & route_loss_bit))
+		return std::nullopt;
+	return RouteLoss{(value >> loss_tick_shift) % RouteLoss::tick_modulus, value >> loss_packets_shift};
 }
 
 void FlowNotes::harvest(std::uint32_t index, std::uint64_t traffic)

@@ -9,6 +9,7 @@
 #include "dataplane/flows/zeroed_array.h"
 
 #include <cstdint>
+#include <optional>
 
 namespace neuwerk::dataplane {
 
@@ -21,6 +22,13 @@ struct FlowTotals {
 struct FlowAccount {
 	std::uint16_t group;
 	bool counts_port;
+};
+
+// The time and the outbound packet count at which a flow's route moved to another uplink. Only the remainders
+// are stored.
+struct RouteLoss {
+	static constexpr unsigned tick_modulus = 16, packet_modulus = 1024;
+	unsigned tick, packets;
 };
 
 class FlowNotes {
@@ -38,6 +46,8 @@ public:
 	[[nodiscard]] std::uint32_t age_ms(std::uint32_t outbound, std::uint64_t now_ns) const;
 	void set_account(std::uint32_t inbound, FlowAccount account);
 	[[nodiscard]] FlowAccount account(std::uint32_t inbound) const;
+	void set_route_loss(std::uint32_t inbound, std::optional<RouteLoss> loss); // set_account() clears it.
+	[[nodiscard]] std::optional<RouteLoss> route_loss(std::uint32_t inbound) const;
 	void prefetch(std::uint32_t index) const
 	{
 		__builtin_prefetch(&words_[index], 1);
@@ -56,8 +66,9 @@ private:
 	void write(std::uint32_t index, const FlowTotals &totals);
 
 	struct Words {
-		std::uint32_t link;  // the partner and two bits; 0: no flow has this line
-		std::uint32_t value; // outbound: the start in milliseconds; inbound: the FlowAccount
+		std::uint32_t link; // the partner and two bits; 0: no flow has this line
+		std::uint32_t
+			value; // outbound: the start in milliseconds; inbound: FlowAccount and RouteLoss
 	};
 	ZeroedArray<Words> words_;
 	ZeroedArray<Harvest> harvests_;

@@ -43,6 +43,11 @@ struct FixedHops : NextHops {
 	{
 		return epoch;
 	}
+	[[nodiscard]] bool is_diverted(const nw_flow_line &, std::uint8_t) override
+	{
+		return diverts;
+	}
+	bool diverts = false;
 	std::uint16_t towards_outside = outside_hop;
 	std::uint32_t epoch = 0;
 	int held[4] = {};

@@ -32,6 +32,7 @@
 #include "dataplane/flows/ports.h"
 #include "dataplane/flows/sweep.h"
 #include "dataplane/flows/wheel.h"
+#include "policy/model/abi_address.h"
 #include "policy/model/flow_details.h"
 #include "policy/sets/tables/set_tables.h"
 
@@ -78,7 +79,23 @@ public:
 	// Index of the next hop towards an address; its resolution is started if need be (until it is
 	// done, its mtu_bytes is 0). 0: there is no route, or no room.
 	virtual std::uint16_t resolve(const Address &address) = 0;
-	// The same among the routes through one port.
+	// The same for the packets of a flow that arrive on `port`, by the routing rules. Replies are the
+	// packets to the inside host.
+	virtual std::uint16_t resolve_flow(const nw_flow_line &flow, bool is_reply, std::uint8_t /*port*/)
+	{
+		return resolve(model::from_abi(is_reply ? flow.inside : flow.remote));
+	}
+	// Whether a route or a rule drops the packets to the remote host, or sends them to no data port.
+	[[nodiscard]] virtual bool is_diverted(const nw_flow_line & /*flow*/, std::uint8_t /*port*/)
+	{
+		return false;
+	}
+	// The source address that masquerade would take through a next hop; unspecified: none.
+	[[nodiscard]] virtual Address masquerade_address(std::uint16_t /*index*/, const Address & /*remote*/)
+	{
+		return {};
+	}
+	// The same as resolve() among the routes through one port.
 	virtual std::uint16_t resolve_through(const Address & /*address*/, std::uint8_t /*port*/)
 	{
 		return 0;
@@ -205,6 +222,11 @@ private:
 	};
 	struct Visit; // one frame in handle()
 
+	static constexpr std::uint64_t longest_look_ns =
+		10'000'000'000; // NW_TRAFFIC_BYTES_BITS relies on it.
+	static constexpr std::uint64_t takeover_wait_ns = 4'000'000'000;
+	static constexpr std::uint64_t uplink_check_period_ns = tick_ns / 4;
+
 	void adopt(std::uint64_t now_ns);
 	bool adopt_flow(std::uint32_t outbound, const nw_flow_line &line, std::uint64_t now_ns);
 	[[nodiscard]] bool is_sound(std::uint32_t index, const nw_flow_line &line) const;
@@ -257,11 +279,14 @@ private:
 	void look_at(std::uint32_t index, std::uint64_t now_ns);
 	void look_at_flow(Pair pair, const nw_flow_line &out, std::uint64_t now_ns);
 	[[nodiscard]] bool routes_are_in_doubt(std::uint64_t now_ns);
+	enum class Uplink : std::uint8_t { kept, awaited, awaited_from_peer, lost };
+	[[nodiscard]] Uplink check_uplink(Pair pair, const nw_flow_line &out, const nw_flow_line &in,
+					  std::uint64_t now_ns);
+	void follow_routes(Pair pair, const nw_flow_line &out, const nw_flow_line &in);
 	void follow_route(std::uint32_t index, const nw_flow_line &line, std::uint16_t next_hop,
 			  nw_side wrong_side);
 	void end(Pair pair, const nw_flow_line &out, nw_end_reason reason, std::uint64_t now_ns);
-	[[nodiscard]] bool has_lost_address(Pair pair, const nw_flow_line &out, std::uint64_t now_ns);
-	[[nodiscard]] bool awaits_takeover(const nw_flow_line &out, std::uint64_t now_ns);
+	[[nodiscard]] bool has_lost_address(Pair pair, const nw_flow_line &out) const;
 	void deny(std::uint32_t index, std::uint64_t now_ns);
 	void evict(std::uint32_t outbound, std::uint64_t now_ns);
 	void track(Pair pair, std::uint64_t now_ns);

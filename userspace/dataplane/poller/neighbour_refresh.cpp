@@ -83,6 +83,7 @@ void NextHopTable::look()
 // last address, and solicits none until that returns.
 void NextHopTable::read_link(PortState &port)
 {
+	port.addresses.reset();
 	Link now = kernel_.link(port.ifindex).value_or(Link{port.link.mac, port.link.mtu_bytes, false});
 	now.mtu_bytes = std::min<std::uint16_t>(now.mtu_bytes, NW_MTU_MAX_BYTES);
 	const bool is_changed = std::exchange(port.link, now) != now;

@@ -61,11 +61,14 @@ std::optional<Neighbour> first_hop(netlink::Socket &socket, const netlink::Reque
 	return next;
 }
 
-constexpr unsigned group_bit(unsigned group)
+// A rule names its interface, which may be created later.
+bool may_change_rules(const netlink::Message &message, const routing::RuleSet &rules)
 {
-	return 1u << (group - 1);
+	return message.type == RTM_NEWRULE || message.type == RTM_DELRULE ||
+	       (message.type == RTM_NEWLINK && rules.has_selective_rules());
 }
 
+using netlink::group_bit;
 constexpr unsigned watched_groups =
 	group_bit(RTNLGRP_NEIGH) | group_bit(RTNLGRP_LINK) | group_bit(RTNLGRP_IPV4_IFADDR) |
 	group_bit(RTNLGRP_IPV4_ROUTE) | group_bit(RTNLGRP_IPV4_RULE) | group_bit(RTNLGRP_NEXTHOP) |
@@ -80,6 +83,7 @@ struct Netlink::Sockets {
 	Fd timer;
 	std::uint64_t wake_ns = std::numeric_limits<std::uint64_t>::max(); // what the timer is set to
 	std::function<void()> on_lost_port = [] {};
+	bool are_rules_stale = true;
 };
 
 Netlink::Netlink(std::unique_ptr<Sockets> sockets) : sockets_(std::move(sockets)) {}
@@ -107,9 +111,14 @@ Result<std::unique_ptr<Netlink>> Netlink::open(Fd helper)
 	return std::unique_ptr<Netlink>(new Netlink(std::move(sockets)));
 }
 
-std::optional<Neighbour> Netlink::route(const Address &destination)
+routing::Lookup Netlink::route(const Address &destination, std::uint32_t table_mark)
 {
-	return first_hop(sockets_->questions, netlink::route_lookup(destination), destination);
+	return routing::look_up(sockets_->questions, destination, table_mark);
+}
+
+std::vector<netlink::InterfaceAddress> Netlink::ipv4_addresses(std::uint32_t ifindex)
+{
+	return netlink::list_addresses(ifindex, AF_INET).value_or(std::vector<netlink::InterfaceAddress>());
 }
 
 // Without a route, IPv4 assumes that the destination is on the link. RTM_F_FIB_MATCH fails instead.
@@ -200,9 +209,15 @@ void Netlink::pump(NextHopTable &table)
 	bool has_routes = false;
 	const auto apply = [&](const netlink::Message &message) {
 		has_routes |= apply_notification(message, table);
+		sockets.are_rules_stale |= may_change_rules(message, table.rules());
 	};
-	if (!sockets.notifications.drain(notifications_per_pump, apply))
+	if (!sockets.notifications.drain(notifications_per_pump, apply)) {
 		table.doubt_everything();
+		sockets.are_rules_stale = true;
+	}
+	if (sockets.are_rules_stale)
+		sockets.are_rules_stale =
+			!routing::RuleSet::read().map(std::bind_front(&NextHopTable::set_rules, &table));
 	if (has_routes)
 		table.on_routes_changed();
 	table.look();

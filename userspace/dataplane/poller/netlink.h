@@ -19,7 +19,8 @@ public:
 	[[nodiscard]] static Result<std::unique_ptr<Netlink>> open(Fd helper);
 	~Netlink() override;
 
-	std::optional<Neighbour> route(const Address &destination) override;
+	routing::Lookup route(const Address &destination, std::uint32_t table_mark) override;
+	std::vector<netlink::InterfaceAddress> ipv4_addresses(std::uint32_t ifindex) override;
 	std::optional<Neighbour> route_through(const Address &destination, std::uint32_t ifindex,
 					       const Address &source) override;
 	Address source_towards(const Address &destination) override;

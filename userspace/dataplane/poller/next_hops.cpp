@@ -106,10 +106,8 @@ void NextHopTable::follow_layer3_port(std::uint8_t port)
 	on_routes_changed();
 }
 
-std::optional<Neighbour> NextHopTable::route(const Address &address, std::uint8_t port)
+std::optional<Neighbour> NextHopTable::route_through(const Address &address, std::uint8_t port)
 {
-	if (port == any_port)
-		return kernel_.route(address);
 	if (is_layer3(port))
 		return Neighbour{ports_[port].ifindex, tunnel_peer};
 	const int external = std::countr_one(config_.port[port].foreign_externals);
@@ -120,25 +118,94 @@ std::optional<Neighbour> NextHopTable::route(const Address &address, std::uint8_
 
 std::uint16_t NextHopTable::resolve(const Address &address)
 {
-	return resolve_through(address, any_port);
+	return look_up(address, any_port).index;
 }
 
 std::uint16_t NextHopTable::resolve_through(const Address &address, std::uint8_t port)
 {
-	Cached &cached = cache_[hash_of({port, address}) % cache_lines];
-	if (cached.index == 0 || cached.address != address || cached.port != port) {
-		has_met_ipv6_ |= !address.is_ipv4();
-		const auto neighbour = route(address, port);
-		const std::uint16_t index = neighbour ? index_of(*neighbour) : 0;
-		if (index == 0)
-			return 0;
-		has_met_ipv6_ |= !neighbour->address.is_ipv4(); // an IPv4 route may have an IPv6 gateway
-		uses_[index].is_gateway |= neighbour->address != address;
-		cached = {address, index, port};
+	return look_up(address, port).index;
+}
+
+std::uint16_t NextHopTable::resolve_flow(const nw_flow_line &flow, bool is_reply, std::uint8_t port)
+{
+	return rules_.has_selective_rules()
+		       ? look_up_flow(flow, is_reply, port).index
+		       : look_up(model::from_abi(is_reply ? flow.inside : flow.remote), any_port).index;
+}
+
+bool NextHopTable::is_diverted(const nw_flow_line &flow, std::uint8_t port)
+{
+	return look_up_flow(flow, false, port).outcome == routing::Outcome::refused;
+}
+
+NextHopTable::Cached NextHopTable::look_up_flow(const nw_flow_line &flow, bool is_reply, std::uint8_t port)
+{
+	routing::Packet packet{model::from_abi(flow.inside), model::from_abi(flow.remote),
+			       ports_[port % NW_PORT_LIMIT].ifindex, flow.protocol};
+	if (flow.protocol == NW_PROTOCOL_TCP || flow.protocol == NW_PROTOCOL_UDP) {
+		packet.source_port = NW_HOST16(flow.inside_port_be);
+		packet.destination_port = NW_HOST16(flow.remote_port_be);
 	}
-	if (hops_[cached.index].mtu_bytes == 0)
+	if (is_reply) {
+		std::swap(packet.source, packet.destination);
+		std::swap(packet.source_port, packet.destination_port);
+	}
+	Cached last;
+	const auto decision = rules_.route(packet, [&](std::uint32_t mark) {
+		last = look_up(packet.destination, mark == 0 ? any_port : mark);
+		return last.outcome;
+	});
+	last.outcome = decision.outcome;
+	return last;
+}
+
+const NextHopTable::Cached &NextHopTable::look_up(const Address &address, std::uint32_t scope)
+{
+	Cached &cached = cache_[hash_of({scope, address}) % cache_lines];
+	if (!cached.is_valid || cached.address != address || cached.scope != scope) {
+		cached = {address, scope};
+		fill(cached);
+	}
+	if (cached.index != 0 && hops_[cached.index].mtu_bytes == 0)
 		want(cached.index);
-	return cached.index;
+	return cached;
+}
+
+// Only the tables of routing rules are expected to lack a route, so only their misses are cached. A route
+// through an interface that is no data port counts as refused.
+void NextHopTable::fill(Cached &cached)
+{
+	const Address address = cached.address;
+	has_met_ipv6_ |= !address.is_ipv4();
+	std::optional<Neighbour> neighbour;
+	if (cached.scope < any_port) {
+		neighbour = route_through(address, static_cast<std::uint8_t>(cached.scope));
+	} else {
+		const auto [outcome, hop] =
+			kernel_.route(address, cached.scope == any_port ? 0 : cached.scope);
+		cached.outcome = outcome;
+		cached.is_valid = outcome == routing::Outcome::missing && cached.scope != any_port;
+		if (outcome == routing::Outcome::routed)
+			neighbour = {hop.ifindex, hop.gateway.is_unspecified() ? address : hop.gateway};
+	}
+	if (neighbour && !port_of(neighbour->ifindex))
+		cached.outcome = routing::Outcome::refused;
+	cached.index = neighbour ? index_of(*neighbour) : 0;
+	if (cached.index == 0)
+		return;
+	has_met_ipv6_ |= !neighbour->address.is_ipv4(); // an IPv4 route may have an IPv6 gateway
+	uses_[cached.index].is_gateway |= neighbour->address != address;
+	cached.is_valid = true;
+}
+
+Address NextHopTable::masquerade_address(std::uint16_t index, const Address &remote)
+{
+	PortState &port = ports_[hops_[index].port];
+	if (!port.addresses)
+		port.addresses = kernel_.ipv4_addresses(port.ifindex);
+	const Address neighbour = neighbour_of(index).address;
+	return netlink::masquerade_address(
+		*port.addresses, neighbour.is_ipv4() && neighbour != tunnel_peer ? neighbour : remote);
 }
 
 std::uint16_t NextHopTable::index_of(Neighbour neighbour)
@@ -250,6 +317,12 @@ void NextHopTable::on_routes_changed()
 	routes_changed_ns_ = kernel_.now_ns();
 	route_epoch_++;
 	cache_.fill({});
+}
+
+void NextHopTable::set_rules(routing::RuleSet rules)
+{
+	rules_ = std::move(rules);
+	on_routes_changed();
 }
 
 void NextHopTable::tidy(std::uint64_t now_ns)

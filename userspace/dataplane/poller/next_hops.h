@@ -11,6 +11,7 @@
 
 #include "abi/config.h"
 #include "dataplane/flows/tracker.h"
+#include "dataplane/routing/rule_set.h"
 
 #include <array>
 #include <atomic>
@@ -47,9 +48,13 @@ struct Link {
 class Kernel {
 public:
 	virtual ~Kernel() = default;
-	// Who gets a packet for this address; empty: nobody, or the kernel refuses it.
-	virtual std::optional<Neighbour> route(const Address &destination) = 0;
-	// The same through one interface. Routing rules may select by `source`, unless it is unspecified.
+	// As routing::look_up().
+	virtual routing::Lookup route(const Address &destination, std::uint32_t table_mark) = 0;
+	virtual std::vector<netlink::InterfaceAddress> ipv4_addresses(std::uint32_t /*ifindex*/)
+	{
+		return {};
+	}
+	// The route through one interface. Routing rules may select by `source`, unless it is unspecified.
 	virtual std::optional<Neighbour> route_through(const Address & /*destination*/,
 						       std::uint32_t /*ifindex*/, const Address & /*source*/)
 	{
@@ -92,6 +97,9 @@ public:
 		     const nw_config &config, Kernel &kernel);
 
 	std::uint16_t resolve(const Address &address) override;
+	std::uint16_t resolve_flow(const nw_flow_line &flow, bool is_reply, std::uint8_t port) override;
+	[[nodiscard]] bool is_diverted(const nw_flow_line &flow, std::uint8_t port) override;
+	[[nodiscard]] Address masquerade_address(std::uint16_t index, const Address &remote) override;
 	std::uint16_t resolve_through(const Address &address, std::uint8_t port) override;
 	[[nodiscard]] bool is_direct(std::uint16_t index, const Address &address) const override
 	{
@@ -113,6 +121,11 @@ public:
 	void doubt_link(std::uint32_t ifindex); // or its addresses
 	void doubt_everything();
 	void on_routes_changed();
+	void set_rules(routing::RuleSet rules);
+	[[nodiscard]] const routing::RuleSet &rules() const
+	{
+		return rules_;
+	}
 
 	// Reads what is in doubt and asks for neighbours that are missed.
 	void look();
@@ -159,13 +172,16 @@ private:
 	};
 	struct Cached {
 		Address address;
-		std::uint16_t index = 0; // 0: empty
-		std::uint8_t port = any_port;
+		std::uint32_t scope = 0; // a port, any_port, or the mark of a table
+		std::uint16_t index = 0; // 0: no next hop on a data port
+		routing::Outcome outcome = routing::Outcome::missing;
+		bool is_valid = false;
 	};
 	struct PortState {
 		std::uint32_t ifindex = 0;
 		Link link{};
 		bool is_doubted = true;
+		std::optional<std::vector<netlink::InterfaceAddress>> addresses = {}; // nothing: not read yet
 	};
 
 	void adopt();
@@ -174,7 +190,10 @@ private:
 		return config_.port[port].flags & NW_PORT_LAYER3;
 	}
 	void follow_layer3_port(std::uint8_t port);
-	[[nodiscard]] std::optional<Neighbour> route(const Address &address, std::uint8_t port);
+	[[nodiscard]] std::optional<Neighbour> route_through(const Address &address, std::uint8_t port);
+	[[nodiscard]] const Cached &look_up(const Address &address, std::uint32_t scope);
+	void fill(Cached &cached);
+	[[nodiscard]] Cached look_up_flow(const nw_flow_line &flow, bool is_reply, std::uint8_t port);
 	[[nodiscard]] std::optional<std::uint8_t> port_of(std::uint32_t ifindex) const;
 	[[nodiscard]] std::uint16_t index_of(Neighbour neighbour);
 	[[nodiscard]] Neighbour neighbour_of(std::uint16_t index) const;
@@ -198,6 +217,7 @@ private:
 	bool has_met_ipv6_ = false;
 	const nw_config &config_;
 	Kernel &kernel_;
+	routing::RuleSet rules_;
 	std::vector<Use> uses_;
 	std::vector<std::uint16_t> slots_; // neighbour to index, linear probing; 0: empty
 	std::vector<std::uint16_t> free_;  // a stack

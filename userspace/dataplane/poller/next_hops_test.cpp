@@ -29,11 +29,14 @@ constexpr Address address(std::uint8_t last)
 constexpr Neighbour gateway{outside_ifindex, address(1)};
 
 struct FakeKernel final : Kernel {
-	std::optional<Neighbour> route(const Address &destination) override
+	routing::Lookup route(const Address &destination, std::uint32_t table_mark) override
 	{
 		questions++;
-		const auto found = routes.find(destination);
-		return found == routes.end() ? std::nullopt : std::optional(found->second);
+		const auto &table = table_mark == 0 ? routes : tables[table_mark];
+		const auto found = table.find(destination);
+		if (found == table.end())
+			return {};
+		return {routing::Outcome::routed, {found->second.ifindex, found->second.address}};
 	}
 	std::optional<KnownNeighbour> neighbour(Neighbour neighbour) override
 	{
@@ -69,6 +72,7 @@ struct FakeKernel final : Kernel {
 	std::map<Address, Mac> answering; // to ARP
 	std::map<std::uint32_t, Link> links;
 	std::map<Address, Neighbour> routes;
+	std::map<std::uint32_t, std::map<Address, Neighbour>> tables; // by mark
 	std::vector<Neighbour> managed, forgotten;
 	int questions = 0;
 	std::uint64_t now = 100 * second;

@@ -130,6 +130,7 @@ Result<> poll_until_stopped(const Options &options, Maps &maps, std::span<DataPo
 	NextHopTable next_hops(maps.hops(), maps.ipv6_neighbours(), config, netlink);
 	Subscribers subscribers;
 	Tracker tracker(maps.memory(), next_hops, subscribers, RandomSource(), now_monotonic_ns());
+	netlink.pump(next_hops); // The first packet needs the routing rules.
 	SocketLink verdicts(options.run + "/" + std::string(verdict_socket_name));
 	Inspector inspector(tracker, verdicts, options.run + "/tls-flows", now_monotonic_ns());
 	if (auto watched = maps.watch_events(

@@ -21,7 +21,8 @@ nw_set_membership pinned_sets_of(const PinnedMaps &maps, const Address &client)
 
 } // namespace
 
-std::optional<Address> external_address_of(const PinnedMaps &maps, const Address &client, std::uint8_t uplink)
+std::optional<Address> external_address_of(const PinnedMaps &maps, const Address &client, std::uint8_t uplink,
+					   const Address &masqueraded)
 {
 	const nw_address source = model::to_abi(client);
 	const nw_set_membership membership = pinned_sets_of(maps, client);
@@ -32,7 +33,10 @@ std::optional<Address> external_address_of(const PinnedMaps &maps, const Address
 				     .nat = maps.nat_config.as<nw_nat_config>(),
 				     .only_membership = &membership};
 	const auto index = external_of(memory, source, uplink);
-	return index ? std::optional(model::from_abi(memory.config->external[*index])) : std::nullopt;
+	if (!index)
+		return std::nullopt;
+	return model::from_abi(
+		memory.config->external[external_for_next_hop(*memory.config, *index, masqueraded)]);
 }
 
 } // namespace neuwerk::dataplane

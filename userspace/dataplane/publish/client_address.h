@@ -10,6 +10,6 @@ namespace neuwerk::dataplane {
 
 // Returns nothing if the client's pool has no address. Any thread may call this.
 [[nodiscard]] std::optional<Address> external_address_of(const PinnedMaps &maps, const Address &client,
-							 std::uint8_t uplink);
+							 std::uint8_t uplink, const Address &masqueraded);
 
 } // namespace neuwerk::dataplane

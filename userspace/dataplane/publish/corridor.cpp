@@ -199,7 +199,10 @@ Result<> Corridor::configure(const Settings &settings)
 	config->timeouts = settings.timeouts;
 	set_host_services(settings.host_services, *config, *state_->maps.host_rules.as<nw_host_rules>());
 	set_external_addresses(settings.external, settings.nat, *config,
-			       *state_->maps.nat_config.as<nw_nat_config>(), settings.foreign_externals);
+			       *state_->maps.nat_config.as<nw_nat_config>(), settings.foreign_externals,
+			       settings.externals_by_next_hop);
+	for (std::size_t port = 0; port < NW_PORT_LIMIT; port++)
+		config->port[port].is_untranslated = settings.is_untranslated[port];
 	set_exempt_networks(settings.exempt, *config);
 	config->snat_mode = static_cast<__u8>(settings.snat_mode);
 	return {};

@@ -45,8 +45,15 @@ Result<> Dns::start(Phase phase)
 	if (phase == Phase::restore)
 		restore();
 	if (phase == Phase::enforce && is_on()) {
+		const bool is_watched = address_watch_
+						.start(context_.loop, HostWatch::links_and_addresses, {},
+						       [this] { follow_addresses(); })
+						.has_value();
 		follow_addresses();
-		context_.loop.every(address_period, [this] { follow_addresses(); });
+		context_.loop.every(address_period, [this, is_watched] {
+			if (!is_watched || needs_retry_)
+				follow_addresses();
+		});
 	}
 	return {};
 }
@@ -77,8 +84,9 @@ void Dns::follow_addresses()
 			[this](const std::vector<int> &sockets) { context_.notify.keep_sockets(sockets); }};
 	});
 	maintenance_->start();
-	context_.startup.pending.report(
-		"dns", policy_.controller().resolvers_changed(std::move(addresses.resolvers)));
+	const Result<> changed = policy_.controller().resolvers_changed(std::move(addresses.resolvers));
+	context_.startup.pending.report("dns", changed);
+	needs_retry_ = !changed || !server_.listeners();
 }
 
 void Dns::stop()

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "controller/component/component.h"
+#include "controller/host/host_watch.h"
 #include "features/dns/grant_maintenance.h"
 #include "features/dns/name_lookup.h"
 #include "telemetry/events/event_feed.h"
@@ -60,6 +61,8 @@ private:
 	std::optional<names::Grants> grants_; // from the phase `restore` on
 	GrantSharing sharing_;
 	DnsServer server_;
+	HostWatch address_watch_;
+	bool needs_retry_ = true;                     // of follow_addresses()
 	std::optional<GrantMaintenance> maintenance_; // only with a proxy
 	telemetry::Subscriptions subscriptions_;
 };

@@ -1,2 +1,2 @@
-# Warns of container bridges that lose their network, and of a host firewall that blocks the proxies.
+# Keeps Neuwerk's routing rules first, and reports routing rules, bridges and firewalls that conflict with it.
 nw_component(host_conflicts LINK nw_service_plane)

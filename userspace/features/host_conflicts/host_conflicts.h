@@ -3,14 +3,16 @@
 
 #include "base/loop_thread.h"
 #include "controller/component/context.h"
+#include "controller/host/host_watch.h"
 
 namespace neuwerk::daemon {
 
+class ServicePlane;
+
 class HostConflicts final : public Component {
 public:
-	static constexpr Duration survey_period = std::chrono::seconds(30);
-
-	explicit HostConflicts(Context &context);
+	using Dependencies = Needs<ServicePlane>;
+	HostConflicts(Context &context, ServicePlane &service_plane);
 
 	[[nodiscard]] Result<> start(Phase phase) override;
 	void stop() override;
@@ -19,12 +21,24 @@ public:
 					   const std::function<Result<>()> &activate) override;
 
 private:
-	void survey();
+	// A firewall appears to block the proxy. The counters are from the time of that finding.
+	struct Suspicion {
+		std::string warning;
+		std::uint64_t passed_packets, served_count;
+	};
 
-	const Config &config_;
+	void survey();
+	void report(std::vector<std::string> &reported, std::vector<std::string> found);
+	void suspect(std::string warning);
+	[[nodiscard]] std::uint64_t passed_packets() const;
+
+	Context &context_;
+	ServicePlane &service_plane_;
 	std::atomic<bool> terminates_ = false;
-	mutable std::mutex mutex_; // for warnings_
-	std::vector<std::string> warnings_;
+	std::optional<Suspicion> suspicion_; // Only the control thread uses it.
+	HostWatch address_watch_, firewall_watch_;
+	mutable std::mutex mutex_; // for both lists
+	std::vector<std::string> conflicts_, duplicates_;
 	LoopThread thread_;
 };
 

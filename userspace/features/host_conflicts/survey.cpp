@@ -35,7 +35,7 @@ std::set<std::string> container_bridges(const Config &config)
 	return names;
 }
 
-void add_firewall_warnings(const Config &config, ClientServices services, std::vector<std::string> &warnings)
+void add_firewall_warnings(const Config &config, ClientServices services, HostSurvey &found)
 {
 	std::vector<std::pair<std::string, InputTraffic>> needed;
 	for (const dataplane::PortSpec &port : config.dataplane.ports) {
@@ -52,29 +52,37 @@ void add_firewall_warnings(const Config &config, ClientServices services, std::v
 		return;
 	const std::string ruleset = run_command({"nft", "--terse", "--stateless", "list", "ruleset"}).output;
 	for (const auto &[service, traffic] : needed)
-		for (const std::string &table : tables_that_drop(ruleset, traffic, config.dataplane.ipv6))
-			warnings.push_back(text("the host firewall (nftables table ", table,
-						") appears to block ", service, " on ", traffic.interface,
-						": add `iifname ", traffic.interface,
-						" accept` to its input chain, or run `ufw allow in on ",
-						traffic.interface, '`'));
+		for (const std::string &table : tables_that_drop(ruleset, traffic, config.dataplane.ipv6)) {
+			found.warnings.push_back(text("the host firewall (nftables table ", table,
+						      ") appears to block ", service, " on ",
+						      traffic.interface, ": add `iifname ", traffic.interface,
+						      " accept` to its input chain, or run `ufw allow in on ",
+						      traffic.interface, '`'));
+			if (!traffic.port && found.interception_warning.empty())
+				found.interception_warning = found.warnings.back();
+		}
 }
 
 } // namespace
 
-std::vector<std::string> survey_host_conflicts(const Config &config, ClientServices services)
+HostSurvey survey_host(const Config &config, ClientServices services)
 {
-	std::vector<std::string> warnings;
+	HostSurvey found;
 	if (config.dataplane.ports.empty())
-		return warnings;
+		return found;
 	for (const std::string &bridge : container_bridges(config))
-		warnings.push_back(text(
+		found.warnings.push_back(text(
 			"containers and VMs behind ", bridge,
 			" lose their network, because Neuwerk turns off kernel forwarding: add `{interface: ",
 			bridge,
 			", side: inside}` to dataplane.ports, and allow their traffic in the policy"));
-	add_firewall_warnings(config, services, warnings);
-	return warnings;
+	add_firewall_warnings(config, services, found);
+	return found;
+}
+
+std::vector<std::string> survey_host_conflicts(const Config &config, ClientServices services)
+{
+	return survey_host(config, services).warnings;
 }
 
 } // namespace neuwerk::daemon

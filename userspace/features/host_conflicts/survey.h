@@ -16,4 +16,11 @@ struct ClientServices {
 // Returns one warning with its remedy for each conflict. It runs `nft`, and finds no firewall without it.
 [[nodiscard]] std::vector<std::string> survey_host_conflicts(const Config &config, ClientServices services);
 
+// The same, and the first warning of a firewall that blocks intercepted connections.
+struct HostSurvey {
+	std::vector<std::string> warnings;
+	std::string interception_warning;
+};
+[[nodiscard]] HostSurvey survey_host(const Config &config, ClientServices services);
+
 } // namespace neuwerk::daemon

@@ -129,7 +129,7 @@ std::vector<std::string> survey_pair_addresses(const Config &config, const Facts
 			     "each other"));
 	warn_of_used_addresses(config, ports, warnings);
 	for (const UplinkNat &uplink : config.dataplane.uplinks)
-		if (!uplink.is_shared && uplink.addresses.empty())
+		if (uplink.is_automatic())
 			warnings.push_back(text(
 				"connections through ", uplink.interface,
 				" do not survive a failover: give that port a floating address in `snat`"));

@@ -47,7 +47,11 @@ std::string missing_route(const DataplaneConfig &config, const DataPortState &po
 	if (side == NW_SIDE_OUTSIDE) {
 		const IpFamily family = is_ipv6_only(config, port) ? IpFamily::ipv6 : IpFamily::ipv4;
 		const auto gateway = routes.gateway_on(port.index, true, family);
-		return port.has_neighbours && gateway && !*gateway ? "no route through " + port.interface : "";
+		// A further uplink may serve only the clients of a routing rule.
+		const bool is_missing = port.has_neighbours && gateway && !*gateway &&
+					(port.interface == outside_port(config).interface ||
+					 !routes.has_gateway_in_any_table(port.index, family));
+		return is_missing ? "no route through " + port.interface : "";
 	}
 	for (const PortAddress &own : permanent_addresses(port)) {
 		Address::Bytes neighbour = own.address.bytes();
@@ -97,7 +101,8 @@ NodeFaults probed_faults_of(const Config &config, const Facts &ports, Routes &ro
 	for (const Check &check : checks) {
 		const bool is_fatal = check.name == "dataplane_running" || check.name == "policy_ready" ||
 				      check.name == "next_hop";
-		if (check.ok || (!is_fatal && check.name != "dns_allowlist" && check.name != "service_plane"))
+		if (check.ok || (!is_fatal && check.name != "dns_allowlist" &&
+				 check.name != "service_plane" && check.name != "routing"))
 			continue;
 		faults.weight += !is_fatal                            ? service_weight
 				 : faults.weight < Rank::cannot_serve ? Rank::cannot_serve

@@ -29,6 +29,14 @@ void ProxyRunner::require(bool is_needed)
 	changed_.notify_all();
 }
 
+void ProxyRunner::on_host_change()
+{
+	const std::scoped_lock lock(mutex_);
+	is_host_changed_ = true;
+	is_check_due_ |= state_.is_needed;
+	changed_.notify_all();
+}
+
 void ProxyRunner::await_serving(Duration timeout)
 {
 	std::unique_lock lock(mutex_);
@@ -154,7 +162,7 @@ void ProxyRunner::check(State &state, const v1::ProxySettings &given)
 			return;
 	} else {
 		// Verdicts and the explicit port need no steering, so the proxy runs even if that fails.
-		const Result<> installed = install(), supervised = supervise(state, given);
+		const Result<> installed = check_host(state), supervised = supervise(state, given);
 		outcome = installed ? supervised : installed;
 	}
 	const std::string fault = outcome ? "" : outcome.error().what;
@@ -163,11 +171,27 @@ void ProxyRunner::check(State &state, const v1::ProxySettings &given)
 	state.fault = fault;
 }
 
+Result<> ProxyRunner::check_host(const State &state)
+{
+	std::vector<Endpoint> listeners = deps_.dns_listeners();
+	if (!is_host_changed_.exchange(false) && state.fault.empty() && listeners == dns_listeners_ &&
+	    deps_.clock.now() - host_checked_ < host_check_period)
+		return {};
+	host_checked_ = deps_.clock.now();
+	dns_listeners_ = std::move(listeners);
+	facts_ = facts_of(deps_.config.dataplane).value_or(Facts());
+	if (!facts_.empty())
+		host_settings_ = proxy_settings_of(deps_.config, facts_);
+	return install();
+}
+
 Result<> ProxyRunner::install()
 {
 	const Config &config = deps_.config;
-	if (auto installed = steering_.install(inside_ports_of(config), deps_.dns_listeners()); !installed)
+	if (auto installed = steering_.install(inside_ports_of(config), dns_listeners_); !installed)
 		return installed;
+	if (auto repaired = repair_routing_rules(); !repaired) // Other rules may precede the new ones.
+		return repaired;
 	if (fallback_)
 		return {};
 	return steering::FallbackListener::start(config.paths.bpffs, deps_.on_reset)
@@ -176,10 +200,9 @@ Result<> ProxyRunner::install()
 
 Result<> ProxyRunner::supervise(State &state, const v1::ProxySettings &given)
 {
-	const auto facts = facts_of(deps_.config.dataplane);
-	if (!facts || !supervisor_)
+	if (facts_.empty() || !supervisor_)
 		return fail(ErrorKind::unavailable, "the data ports cannot be read");
-	launch_ = proxy_launch_of(deps_.config, *facts, &launch_);
+	launch_ = proxy_launch_of(deps_.config, facts_, &launch_);
 	const std::uint64_t earlier_restarts = supervisor_->restart_count();
 	supervisor_->tick();
 	if (!client_)
@@ -206,7 +229,7 @@ Result<> ProxyRunner::supervise(State &state, const v1::ProxySettings &given)
 			    "the proxy is being replaced: its binary, libraries or options changed");
 	if (auto sent = send_blocks(*client_, status->pid()); !sent)
 		return sent;
-	v1::ProxySettings settings = proxy_settings_of(deps_.config, *facts);
+	v1::ProxySettings settings = host_settings_;
 	settings.MergeFrom(given);
 	settings.set_logs_requests(deps_.logs_requests);
 	std::string sent = text(status->pid(), ' ', settings.SerializeAsString());

@@ -20,6 +20,8 @@ namespace neuwerk::daemon {
 class ProxyRunner {
 public:
 	static constexpr Duration check_period = std::chrono::milliseconds(500);
+	// The kernel reports no detached sk_lookup program.
+	static constexpr Duration host_check_period = std::chrono::seconds(5);
 	static constexpr Duration signer_timeout = std::chrono::seconds(3);
 	static constexpr Duration retire_delay = std::chrono::seconds(10);
 	static constexpr Duration hang_timeout = std::chrono::seconds(30); // then the proxy is replaced
@@ -45,6 +47,8 @@ public:
 	ProxyRunner(Dependencies dependencies, steering::Steering steering);
 
 	void require(bool is_needed);
+	// Call it when a link, an address, a route or a routing rule has changed.
+	void on_host_change();
 	// Returns when the proxy serves, or after the timeout.
 	void await_serving(Duration timeout);
 	// Until this call, the proxy keeps its events and queries.
@@ -62,13 +66,14 @@ public:
 private:
 	void run(const std::stop_token &stop);
 	void check(State &state, const v1::ProxySettings &given);
+	[[nodiscard]] Result<> check_host(const State &state);
 	[[nodiscard]] Result<> install();
 	[[nodiscard]] Result<> supervise(State &state, const v1::ProxySettings &given);
 	[[nodiscard]] Result<> send_blocks(ProxyClient &client, std::uint64_t pid);
 	[[nodiscard]] Result<> retire();
 
 	const Dependencies deps_;
-	std::atomic<bool> may_watch_ = false;
+	std::atomic<bool> may_watch_ = false, is_host_changed_ = true;
 
 	// Only the thread uses these.
 	steering::Steering steering_;
@@ -79,7 +84,10 @@ private:
 	std::optional<ProxyClient> client_;
 	std::string sent_settings_;    // serialised, after the proxy's pid
 	std::uint64_t blocks_pid_ = 0; // the proxy that has sent_blocks_
-	Instant used_{}, answered_{};
+	Facts facts_;                  // These three are from the last check of the host.
+	v1::ProxySettings host_settings_;
+	std::vector<Endpoint> dns_listeners_;
+	Instant used_{}, answered_{}, host_checked_{};
 	bool is_active_; // Something is installed or running.
 
 	mutable std::mutex mutex_; // for the members below

@@ -20,6 +20,7 @@
 #include "telemetry/events/traffic_events.h"
 
 #include <csignal>
+#include <numeric>
 
 #include <netinet/in.h>
 
@@ -29,6 +30,7 @@ namespace {
 
 constexpr Duration proxy_start_timeout = std::chrono::seconds(5); // A policy write waits this long.
 constexpr Duration proxy_stop_step = std::chrono::milliseconds(20);
+constexpr Duration host_change_pause = std::chrono::milliseconds(250);
 constexpr int proxy_stop_step_count = 250;
 
 // TIME-WAIT would use up the proxy's source ports for one busy server. The kernel reuses such a port only
@@ -150,6 +152,10 @@ Result<> ServicePlane::start(Phase phase)
 		runner_->set_blocks(blocks_of(entries));
 	});
 	require(runner_->state().is_needed);
+	constexpr std::uint32_t groups =
+		HostWatch::links_and_addresses | HostWatch::routes | HostWatch::rules;
+	(void)host_watch_.start(context_.loop, groups, host_change_pause,
+				[this] { runner_->on_host_change(); });
 	return {};
 }
 
@@ -307,6 +313,14 @@ void ServicePlane::add_checks(Checks &checks) const
 					      " open connections")
 				       : "the proxy is not needed";
 	set_check(checks, std::move(check));
+}
+
+ServicePlane::Activity ServicePlane::activity() const
+{
+	const v1::ProxyStatus status = runner_ ? runner_->state().status : v1::ProxyStatus();
+	return {status.open_connections(),
+		std::accumulate(status.refusals().begin(), status.refusals().end(),
+				status.intercepted() + status.relayed() + status.plain_http())};
 }
 
 void ServicePlane::add_metrics(MetricsPage &page) const

@@ -3,6 +3,7 @@
 
 #include "base/loop_thread.h"
 #include "controller/component/context.h"
+#include "controller/host/host_watch.h"
 #include "features/service_plane/guarded_rules.h"
 
 #include <atomic>
@@ -45,6 +46,11 @@ public:
 	[[nodiscard]] Result<> swap_policy(const PolicySwap &swap,
 					   const std::function<Result<>()> &activate) override;
 
+	struct Activity {
+		std::uint64_t open_count, served_count;
+	};
+	[[nodiscard]] Activity activity() const; // of the running proxy
+
 private:
 	void require(bool is_needed_by_policy);
 	void follow_upstream();
@@ -62,6 +68,7 @@ private:
 	Dns &dns_;
 	Status &status_;
 	Blocklist &blocklist_;
+	HostWatch host_watch_;
 	std::unique_ptr<ProxyRunner> runner_; // from the phase `restore` on, on a node with data ports
 	std::string start_fault_;             // why a node with data ports has no runner
 	std::atomic<bool> is_needed_ = false, intercepts_ = false;

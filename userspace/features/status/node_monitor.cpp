@@ -45,7 +45,7 @@ void choose_external_address(PacketRoute &way, const Address &client, const Fact
 		return;
 	const auto uplink = std::ranges::find(facts, way.egress, &DataPortState::interface) - facts.begin();
 	const std::optional<Address> external =
-		memory.external_address_of(client, static_cast<std::uint8_t>(uplink));
+		memory.external_address_of(client, static_cast<std::uint8_t>(uplink), way.masqueraded);
 	way.external_address = external ? format_address(*external) : "";
 	if (!external)
 		way.stop = {NW_VERDICT_dropped_no_snat_address,

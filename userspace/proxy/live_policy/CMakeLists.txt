@@ -1,2 +1,2 @@
 # Selects the rules of a connection from the pinned maps.
-nw_module(live_policy LINK nw_inspection nw_flows nw_netlink)
+nw_module(live_policy LINK nw_inspection nw_flows)

@@ -1,10 +1,6 @@
 // Reads one bank of the maps, and reads again if the policy was swapped meanwhile.
 #include "proxy/live_policy/live_policy.h"
 
-#include "base/netlink/tables.h"
-#include "dataplane/flows/external_address.h"
-#include "path/exempt.h"
-#include "dataplane/flows/flow_plan.h"
 #include "dataplane/flows/name_condition.h"
 #include "policy/model/abi_address.h"
 #include "policy/model/bank_tail.h"
@@ -114,44 +110,11 @@ Selection LivePolicy::select(const Connection &connection, bool is_granted) cons
 	return {};
 }
 
-const nw_port *LivePolicy::uplink_towards(const Address &server) const
-{
-	const std::span ports(memory_.config->port, memory_.config->port_count);
-	const auto port = std::ranges::find(ports, netlink::routed_ifindex(server), &nw_port::ifindex);
-	return port != ports.end() && port->ifindex != 0 && port->side != NW_SIDE_INSIDE ? &*port : nullptr;
-}
-
-bool LivePolicy::is_internal(const Address &server) const
-{
-	const nw_address address = model::to_abi(server);
-	return dataplane::is_internal(memory_, generation(), address) &&
-	       !(nw_is_exempt(memory_.config, &address) && uplink_towards(server));
-}
-
 void LivePolicy::set_anchors(TrustAnchors system)
 {
 	const std::scoped_lock lock(mutex_);
 	system_ = std::move(system);
 	rules_.reset();
-}
-
-Result<std::optional<Address>> LivePolicy::external_address_of(const Address &client,
-							       const Address &server) const
-{
-	if (memory_.config->snat_mode == NW_SNAT_NONE)
-		return std::nullopt;
-	const std::span ports(memory_.config->port, memory_.config->port_count);
-	const nw_port *routed =
-		std::ranges::any_of(ports, &nw_port::foreign_externals) ? uplink_towards(server) : nullptr;
-	const auto first =
-		std::ranges::find_if(ports, [](const nw_port &port) { return port.side != NW_SIDE_INSIDE; });
-	const auto uplink = static_cast<std::uint8_t>(routed ? routed - ports.data() : first - ports.begin());
-	// Pools have only IPv4 members, so the last bytes of an IPv6 address must not select one.
-	const auto index =
-		dataplane::external_of(memory_, model::to_abi(client.is_ipv4() ? client : ipv4(0)), uplink);
-	if (!index)
-		return fail(ErrorKind::unavailable, "no SNAT address is available");
-	return model::from_abi(memory_.config->external[*index]);
 }
 
 } // namespace neuwerk::inspection

@@ -13,7 +13,7 @@ namespace neuwerk::inspection {
 // Safe from every thread.
 class LivePolicy {
 public:
-	// Only `config`, `active`, `nodes`, `decisions`, `grants`, `sets`, `gateways` and `nat` of the memory
+	// Only `config`, `active`, `nodes`, `decisions`, `grants` and `sets` of the memory
 	// are read.
 	LivePolicy(dataplane::DataplaneMemory memory, TrustAnchors system);
 
@@ -25,12 +25,6 @@ public:
 	// grant. Pass Selection::is_granted() for an open connection, so that an expired grant does not end
 	// it.
 	[[nodiscard]] Selection select(const Connection &connection, bool is_granted = false) const;
-	// Returns the client's external address, or nullopt without NAT. Fails if its pool has no address.
-	[[nodiscard]] Result<std::optional<Address>> external_address_of(const Address &client,
-									 const Address &server) const;
-	// Returns the outside port that has the route to the server, or null.
-	[[nodiscard]] const nw_port *uplink_towards(const Address &server) const;
-	[[nodiscard]] bool is_internal(const Address &server) const;
 	void set_anchors(TrustAnchors system); // for later selections
 
 private:

@@ -21,12 +21,24 @@ namespace {
 
 constexpr uid_t nobody_id = 65534;
 
-bool has_capabilities()
+bool has_capabilities_beyond(std::optional<unsigned> kept)
 {
 	__user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
 	std::array<__user_cap_data_struct, _LINUX_CAPABILITY_U32S_3> sets{};
-	return syscall(SYS_capget, &header, sets.data()) != 0 || sets[0].permitted != 0 ||
-	       sets[1].permitted != 0;
+	return syscall(SYS_capget, &header, sets.data()) != 0 ||
+	       (sets[0].permitted & ~(kept ? 1U << *kept : 0)) != 0 || sets[1].permitted != 0;
+}
+
+// A capability that the process never had is not kept.
+void keep_only(unsigned capability)
+{
+	__user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
+	std::array<__user_cap_data_struct, _LINUX_CAPABILITY_U32S_3> sets{
+		{{1U << capability, 1U << capability, 0}}};
+	if (syscall(SYS_capset, &header, sets.data()) != 0) {
+		sets = {};
+		syscall(SYS_capset, &header, sets.data());
+	}
 }
 
 } // namespace
@@ -42,17 +54,20 @@ Result<> prepare_confinement()
 	return {};
 }
 
-Result<> leave_root()
+Result<> leave_root(std::optional<unsigned> kept)
 {
 	std::array<char, 4096> buffer{};
 	passwd entry{}, *user = nullptr;
 	getpwnam_r("neuwerk-proxy", &entry, buffer.data(), buffer.size(), &user);
 	const uid_t uid = user ? user->pw_uid : nobody_id;
 	const gid_t gid = user ? user->pw_gid : nobody_id;
+	prctl(PR_SET_KEEPCAPS, kept ? 1 : 0, 0, 0, 0);
 	if (setgroups(0, nullptr) != 0 || setresgid(gid, gid, gid) != 0 || setresuid(uid, uid, uid) != 0)
 		return fail(ErrorKind::forbidden, text(system_error("change to user", text(uid), errno).what,
 						       ": it needs CAP_SETUID and CAP_SETGID"));
-	if (has_capabilities() || prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) != 0)
+	if (kept)
+		keep_only(*kept);
+	if (has_capabilities_beyond(kept) || prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) != 0)
 		return fail(ErrorKind::forbidden, text("user ", uid, " still has capabilities"));
 	return {};
 }

@@ -91,8 +91,6 @@ Settings updated(Settings settings, const v1::ProxySettings &wanted)
 	settings.verifies_upstream = wanted.verifies_upstream();
 	settings.answers_forbidden = wanted.answers_forbidden();
 	settings.egress_device = wanted.egress_device();
-	settings.further_egress_devices.assign(wanted.further_egress_devices().begin(),
-					       wanted.further_egress_devices().end());
 	const auto source = parse_address(wanted.source_ipv4());
 	settings.source_ipv4 = source ? std::optional(*source) : std::nullopt;
 	settings.own_addresses.clear();

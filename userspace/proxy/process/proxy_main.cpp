@@ -11,6 +11,7 @@
 #include "proxy/process/confinement.h"
 #include "proxy/process/control_server.h"
 #include "proxy/process/held_syns.h"
+#include "proxy/process/marked_sockets.h"
 #include "proxy/process/snat_flows.h"
 #include "proxy/process/uplink_watch.h"
 #include "proxy/steering/listeners.h"
@@ -134,7 +135,7 @@ std::vector<Fd> listen_explicitly(const Options &options)
 
 // A connection needs two descriptors. The fair shares must apply before those run out.
 Settings settings_of(const Options &options, std::vector<std::string> upstream_ca, const SnatFlows &snat,
-		     const inspection::LivePolicy &policy)
+		     const ClientRoutes &routes, MarkedSockets &marked)
 {
 	constexpr std::size_t other_descriptor_count = 512; // for probes, listeners and threads
 	Settings settings{.upstream_ca_pem = std::move(upstream_ca),
@@ -142,7 +143,8 @@ Settings settings_of(const Options &options, std::vector<std::string> upstream_c
 			  .source_port_count = options.source_port_count,
 			  .kernel_port_count = NW_HOST_PORT_COUNT,
 			  .is_used_by_snat = std::bind_front(&SnatFlows::holds, &snat),
-			  .is_internal = std::bind_front(&inspection::LivePolicy::is_internal, &policy)};
+			  .open_marked_socket = std::bind_front(&MarkedSockets::open, &marked),
+			  .is_internal = std::bind_front(&ClientRoutes::is_internal, &routes)};
 	const auto descriptors = static_cast<std::size_t>(sysconf(_SC_OPEN_MAX));
 	const std::size_t usable = descriptors - std::min(descriptors / 2, other_descriptor_count);
 	settings.connection_limit_count = std::min(settings.connection_limit_count, usable / 2);
@@ -160,9 +162,19 @@ void report_throttled(Flows &flows, dataplane::Backlog &backlog, Outbox &outbox)
 			  [&](v1::Event event, std::uint64_t) { outbox.add(std::move(event)); });
 }
 
+[[noreturn]] void shut_down(Flows &flows, dataplane::Backlog &backlog)
+{
+	flows.report_shutdown();
+	backlog.close();
+	std::this_thread::sleep_for(flows.client_count() != 0 ? record_delivery_time
+							      : dataplane::event_batch_period);
+	_exit(exit_ok); // The kernel resets the open connections.
+}
+
 [[noreturn]] void serve(const Options &options, const sigset_t &stop_signals)
 {
 	required(prepare_confinement());
+	MarkedSockets marked(required(MarkedSockets::start_helper()));
 	const Fd lock = required(take_lock(options.run + "/proxy.lock"));
 	std::vector<std::string> upstream_ca;
 	if (!options.upstream_ca.empty())
@@ -171,6 +183,7 @@ void report_throttled(Flows &flows, dataplane::Backlog &backlog, Outbox &outbox)
 	const sets::SetFile set_file = sets::SetFile::open_for_reading(options.run);
 	const dataplane::DataplaneMemory memory = open_memory(options.bpffs, maps, set_file.tables());
 	inspection::LivePolicy policy(memory, inspection::TrustAnchors::of_system(upstream_ca));
+	ClientRoutes routes(memory);
 	SnatFlows snat = open_snat_flows(options, *memory.config, maps);
 	const SystemClock clock;
 	Outbox outbox(clock, set_file.tables());
@@ -181,7 +194,7 @@ void report_throttled(Flows &flows, dataplane::Backlog &backlog, Outbox &outbox)
 		       .report = std::bind_front(&Outbox::report, &outbox),
 		       .resolve = std::bind_front(&Outbox::resolve, &outbox),
 		       .sets_version = [&] { return policy.sets_version(); },
-		       .source_of = std::bind_front(&inspection::LivePolicy::external_address_of, &policy),
+		       .egress_of = std::bind_front(&ClientRoutes::egress_of, &routes),
 		       .limits = [&] { return memory.nat ? memory.nat->limits : nw_admission_limits{}; },
 		       .record = [&](const FlowRecord &flow) { add_flow_event(backlog, flow); },
 		       .log = std::bind_front(&Outbox::log, &outbox)},
@@ -193,7 +206,7 @@ void report_throttled(Flows &flows, dataplane::Backlog &backlog, Outbox &outbox)
 			       .outbox = outbox,
 			       .backlog = backlog,
 			       .tag = options.tag,
-			       .settings = settings_of(options, upstream_ca, snat, policy),
+			       .settings = settings_of(options, upstream_ca, snat, routes, marked),
 			       .transparent_listeners = std::move(listeners),
 			       .explicit_listeners = listen_explicitly(options),
 			       .syns = syns,
@@ -211,17 +224,15 @@ void report_throttled(Flows &flows, dataplane::Backlog &backlog, Outbox &outbox)
 	};
 	const inspection::VerdictServer verdicts(std::move(verdict_socket), {select, probe});
 	control.enable();
-	for (const timespec period{1, 0}; sigtimedwait(&stop_signals, nullptr, &period) < 0;) {
+	// Without its helper the proxy ends, and neuwerkd starts another.
+	for (const timespec period{1, 0};
+	     sigtimedwait(&stop_signals, nullptr, &period) < 0 && !marked.has_lost_helper();) {
 		outbox.expire_queries();
 		snat.forget_ended();
-		uplinks.check(engine.flows(), policy);
+		uplinks.check(engine.flows(), routes);
 		report_throttled(engine.flows(), backlog, outbox);
 	}
-	engine.flows().report_shutdown();
-	backlog.close();
-	std::this_thread::sleep_for(engine.flows().client_count() != 0 ? record_delivery_time
-								       : dataplane::event_batch_period);
-	_exit(exit_ok); // The kernel resets the open connections.
+	shut_down(engine.flows(), backlog);
 }
 
 } // namespace
