@@ -36,6 +36,20 @@ class HostCheck(ExpiringGrants, ServiceTest):
         self.assertEqual([visit.host for visit in self.plain.visits], [NAME])
         self.finding(finding_type="tls_deny", sni=OTHER_NAME, dst_port=HTTP)
 
+    def test_a_body_that_mentions_a_host_passes_with_every_method(self):
+        connection = self.dial(HTTP)
+        sent = [(method, body) for body in (b'{"query": {}}', f"db:\n  host: {OTHER_NAME}\n".encode(), f"You can get http://{OTHER_NAME}/".encode())
+                for method in ("GET", "PUT", "DELETE", "OPTIONS")]
+        sent.append(("POST", f"GET / HTTP/1.1\r\nHost: {OTHER_NAME}\r\n\r\n".encode()))
+        for method, body in sent:
+            self.assertEqual(request(connection, method=method, body=body)[0], 200)
+        self.assertEqual([(visit.method, visit.body) for visit in self.plain.visits], sent)
+
+    def test_a_denied_request_in_the_body_of_a_get_is_refused(self):
+        with self.assertRaises(RESET):
+            request(self.dial(HTTP), body=f"GET / HTTP/1.1\r\nHost: {OTHER_NAME}\r\n\r\n".encode())
+        self.finding(finding_type="tls_deny", sni=OTHER_NAME, dst_port=HTTP)
+
     def test_tls_on_another_port_stays_in_xdp(self):
         self.assertEqual(request(self.connect(trust=self.root))[0], 200)
         self.assertIn(f"{FAR}:{HTTPS}", self.listed_table_flows())

@@ -6,6 +6,8 @@
 
 #include <doctest/doctest.h>
 
+#include <sstream>
+
 namespace neuwerk::dataplane {
 
 namespace {
@@ -40,6 +42,19 @@ void expect(const std::string &stream, const std::string &hosts)
 std::string frame(char type, char flags, const std::string &payload)
 {
 	return text("\0\0"s, static_cast<char>(payload.size()), type, flags, "\0\0\0\1"s, payload);
+}
+
+std::string with_body(std::string_view method, const std::string &body)
+{
+	return text(method, " / HTTP/1.1\r\nHost: a\r\nContent-Length: ", body.size(), "\r\n\r\n", body);
+}
+
+std::string with_chunk(std::string_view method, const std::string &body)
+{
+	std::ostringstream size;
+	size << std::hex << body.size();
+	return text(method, " / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n", size.str(),
+		    "\r\n", body, "\r\n0\r\n\r\n");
 }
 
 const std::string get = "GET / HTTP/1.1\r\n", post = "POST / HTTP/1.1\r\nHost: a\r\n";
@@ -102,9 +117,84 @@ TEST_CASE("ambiguous framing is not refused and hides no request")
 	      post + "Content-Length: 18446744073709551643\r\n\r\n",
 	      post + "Content-Length: 4\r\nTransfer-Encoding: chunked\r\n\r\n1b\r\n",
 	      post + "Transfer-Encoding: xchunked\r\n\r\n1b\r\n",
-	      post + "Transfer-Encoding: chunked\r\n\r\n1b\n", get + "Host: a\r\nContent-Length: 27\r\n\r\n",
-	      post + "\r\n" + std::string(200'000, 'x')})
+	      post + "Transfer-Encoding: chunked\r\n\r\n1b\n", post + "\r\n" + std::string(200'000, 'x')})
 		expect(head + second, "a - b");
+}
+
+TEST_CASE("text in a body names no host, whatever the method, and later uploads are skipped")
+{
+	const std::string upload = with_body("PUT", second);
+	for (const char *method : {"GET", "HEAD", "DELETE", "OPTIONS", "TRACE", "POST", "PATCH"})
+		for (const std::string &body :
+		     {R"({"query": {"term": {"url": "http://b/"}}})"s, "db:\n  host: b\nhost: b\n"s,
+		      "host: \"{{ db }}\""s, "Host: b\r\n\r\n"s, "You can get http://b/a there.\n"s,
+		      "Get http://b/a: connection refused\n"s, "Visit http://b/a today"s, "url=http://b/"s,
+		      R"({"message":"GET /a HTTP/1.1 referred by https://b/ took 3 ms"})"s + "\nhost: b\n",
+		      R"(192.0.2.1 - - [1/Jan/2026] "GET http://b/ HTTP/1.1" 200 5 "https://b/")"s,
+		      "HTTP/1.1 200 OK\r\nHost: b\r\nContent-Length: 9\r\n\r\n"s, "\0\xff\r\r\n\n"s,
+		      get + "Host: a\r\nContent-Length: 0\r\n\r\nhost: b\n",
+		      "{\"ids\": \"" + std::string(70'000, 'x') + " http://b/\"}"}) {
+			expect(with_body(method, body) + upload + get + "Host: c\r\n\r\n", "a c");
+			expect(with_chunk(method, body) + upload + get + "Host: c\r\n\r\n", "a c");
+		}
+}
+
+TEST_CASE("a request in a body that a server may ignore is found")
+{
+	const std::string blanks(70'000, ' '), letters(70'000, 'x');
+	const std::pair<std::string, const char *> bodies[] = {
+		{second, "a b"},
+		{"text\n\n" + second, "a b"},
+		{R"({"a": 1, "b": 2, "c": 3})" + second, "a b"},
+		{R"({"a": 1, "b": 2, "c": 3}GET http://b/ HTTP/1.1)" + "\r\n\r\n"s, "a b"},
+		{"get http://b/\n\n", "a b"},
+		{"GET http://b/ x\n\n", "a b"},
+		{"CONNECT b:443 HTTP/1.1\r\n\r\n", "a b"},
+		{"PROPFIND http://b/x y z 1 2 3 HTTP/1.1\r\n\r\n", "a b"},
+		{"any http://b/ HTTP/1.1x y\r\n\r\n", "a b"},
+		{"GET\rhttp://b/\rHTTP/1.1\r\n\r\n", "a b -"},
+		{"GET / HTTP/1.1\rHost: b\r\r\n\r\n", "a - b ?"},
+		{get + "no colon\r\nX: y\n\nhOST : b\r\n\r\n", "a - b"},
+		{get + "\r\n", "a -"},
+		{"GET /\n\n", "a -"},
+		{"GET x\nHost: b\n\n", "a - b"},
+		{get + "Host: a\r\n .b\r\n\r\n", "a ?"},
+		{preface, "a ? -"},
+		{blanks + "GET" + blanks + "http://b/" + letters + " HTTP/1.1\r\n\r\n", "a b"},
+		{get + "Host:" + blanks + "b\r\n\r\n", "a b"},
+		{"GET http://" + std::string(503, 'x') + "@a.b/ HTTP/1.1\r\n\r\n", "a ?"}};
+	for (const auto &[body, hosts] : bodies) {
+		CAPTURE(body.substr(0, 100));
+		for (const char *method : {"GET", "HEAD", "DELETE", "OPTIONS", "TRACE"})
+			expect(with_body(method, body), hosts);
+		expect(with_chunk("GET", body), hosts);
+	}
+}
+
+TEST_CASE("a request that begins in a body that a server may ignore is followed beyond it")
+{
+	const std::string upload = with_body("PUT", second);
+	expect(with_body("GET", "GET http://b/?") + post + "\r\n", "a b");
+	expect(with_body("GET", "GET http://") + "b / HTTP/1.1\r\nHost: a\r\n\r\n", "a b");
+	expect(with_body("GET", get + "Host: b") + "\r\n" + post + "\r\n", "a b");
+	expect(with_body("GET", get + "X: ") + "GET http://a/ HTTP/1.1\r\n\r\n", "a -");
+	for (const std::string &body : {get + "X: ", get, "GET /?"s, "x\rGET /?"s, "POST / HTTP/1.0 "s})
+		CHECK_MESSAGE(hosts_in(with_body("GET", body) + upload).find('b') != std::string::npos, body);
+	expect(with_body("GET", get + "Host: ") + "a\r\n .b\r\n\r\n", "a ?");
+	expect(with_body("GET", "GE") + with_body("T", second), "a b");
+	// The server takes the next head and a part of its body for the body of the hidden request.
+	expect(with_body("GET", post + "Content-Length: 51\r\n\r\n") + with_body("PUT", "xx" + second),
+	       "a - b");
+	// Only the body of the joined request is in doubt, and text in it is still text.
+	expect(with_body("GET", get) + with_body("PUT", "host: b\n") + upload, "a -");
+}
+
+TEST_CASE("HTTP/2 may follow an upgrade with a body, unless a request in the body hides the preface")
+{
+	const std::string upgrade =
+		"DELETE / HTTP/1.1\r\nHost: a\r\nUpgrade: h2c\r\nContent-Length: 6\r\n\r\n";
+	expect(upgrade + "{\"\":1}" + preface + frame(1, 4, "\x82\x84\x41\1c"), "a c");
+	expect(upgrade + "GET /?" + preface, "a ?");
 }
 
 TEST_CASE("the authority of each HTTP/2 request is found")

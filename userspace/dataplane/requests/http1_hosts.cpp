@@ -14,8 +14,6 @@ namespace {
 constexpr std::size_t npos = std::string_view::npos;
 constexpr std::size_t overlap_bytes = 64; // of an overlong line, so that no keyword is cut in two
 constexpr std::size_t idle_capacity_bytes = 256;
-constexpr std::string_view http2_line = "pri * http/2.0";
-constexpr std::string_view methods_without_body[] = {"get", "head", "delete", "options", "trace", "connect"};
 
 // Returns whether the line ends within the authority of a target, whose host is not known yet.
 bool ends_in_authority(std::string_view line)
@@ -40,6 +38,51 @@ bool may_complete_host(std::string_view end)
 
 ReadProgress Http1Hosts::read(std::string_view bytes, RequestedHosts &hosts)
 {
+	if (unread_body_bytes_ > 0) {
+		const std::size_t read_bytes = read_ignored_body(
+			bytes.substr(0, static_cast<std::size_t>(unread_body_bytes_)), hosts);
+		unread_body_bytes_ -= static_cast<std::int64_t>(read_bytes);
+		if (state_ == State::searching)
+			unread_body_bytes_ = 0;
+		return {read_bytes};
+	}
+	const bool follows_ignored_body = ignored_body_ != nullptr;
+	ReadProgress progress = read_line(bytes, hosts);
+	if (follows_ignored_body) {
+		(void)read_ignored_body(bytes.substr(0, progress.read_bytes), hosts);
+		if (bytes[progress.read_bytes - 1] == '\n')
+			join_readings(hosts);
+	}
+	if (state_ == State::searching)
+		progress.body_bytes = 0;
+	else if (ignored_body_)
+		unread_body_bytes_ = std::exchange(progress.body_bytes, 0);
+	return progress;
+}
+
+std::size_t Http1Hosts::read_ignored_body(std::string_view bytes, RequestedHosts &hosts)
+{
+	const std::size_t read_bytes = ignored_body_->read(bytes, hosts);
+	if (ignored_body_->has_own_framing())
+		state_ = State::searching;
+	return read_bytes;
+}
+
+// After the next request line, every server reads the same lines as headers. One reader is enough again.
+void Http1Hosts::join_readings(RequestedHosts &hosts)
+{
+	if (state_ != State::headers && state_ != State::searching && state_ != State::http2)
+		return;
+	if (state_ == State::http2 && ignored_body_->may_ignore_next_body())
+		add_host(hosts, RequestedHost::unreadable());
+	follows_host_ |= ignored_body_->follows_host();
+	head_.lacks_host |= ignored_body_->lacks_host();
+	head_.may_ignore_body |= ignored_body_->may_ignore_next_body();
+	ignored_body_.reset();
+}
+
+ReadProgress Http1Hosts::read_line(std::string_view bytes, RequestedHosts &hosts)
+{
 	if (line_.size() >= line_limit_bytes)
 		shorten_line(hosts);
 	bytes = bytes.substr(0, line_limit_bytes - line_.size());
@@ -58,6 +101,8 @@ ReadProgress Http1Hosts::read(std::string_view bytes, RequestedHosts &hosts)
 
 void Http1Hosts::finish(RequestedHosts &hosts)
 {
+	if (ignored_body_)
+		ignored_body_->finish(hosts);
 	end_line(hosts);
 	end_line(hosts);
 }
@@ -89,7 +134,7 @@ void Http1Hosts::search(std::string_view line, RequestedHosts &hosts)
 		add_host(hosts, std::move(host));
 	if (std::exchange(head_.lacks_host, false) || request.is_request)
 		add_host(hosts, {});
-	if (line.ends_with(http2_line))
+	if (line.ends_with(http2_preface_line))
 		add_host(hosts, RequestedHost::unreadable());
 }
 
@@ -123,7 +168,7 @@ std::int64_t Http1Hosts::end_line(RequestedHosts &hosts)
 	if (state_ == State::request_line && !line_.empty()) {
 		begin_head(line_, hosts);
 	} else if (state_ == State::headers && line_.empty()) {
-		head_.is_body_certain &= has_crlf;
+		head_.is_framing_certain &= has_crlf;
 		body_bytes = end_head();
 	} else if (state_ == State::headers) {
 		state_ = read_header(HeaderLine::of(line_)) ? State::headers : State::searching;
@@ -138,7 +183,7 @@ std::int64_t Http1Hosts::end_line(RequestedHosts &hosts)
 		else if (state_ == State::chunk_end || !HeaderLine::of(line_).is_regular)
 			state_ = State::searching;
 	}
-	head_.is_body_certain &= has_crlf;
+	head_.is_framing_certain &= has_crlf;
 	if (state_ == State::searching)
 		search(line_, hosts);
 	line_.clear();
@@ -150,7 +195,7 @@ std::int64_t Http1Hosts::end_line(RequestedHosts &hosts)
 
 void Http1Hosts::begin_head(std::string_view line, RequestedHosts &hosts)
 {
-	if (line == http2_line && (is_first_ || head_.offers_http2)) {
+	if (line == http2_preface_line && (is_first_ || head_.offers_http2)) {
 		state_ = State::http2;
 		return;
 	}
@@ -162,8 +207,8 @@ void Http1Hosts::begin_head(std::string_view line, RequestedHosts &hosts)
 	head_ = {.wanted_switch = method == "connect" ? Switch::connect : Switch::none,
 		 .is_http10 = !line.ends_with("http/1.1"),
 		 .lacks_host = request.hosts.empty(),
-		 .is_body_certain = is_http_token_character(line[0]) &&
-				    std::ranges::count(methods_without_body, method) == 0};
+		 .is_framing_certain = is_http_token_character(line[0]),
+		 .may_ignore_body = is_method_without_body(method)};
 	for (RequestedHost &host : request.hosts) {
 		host.is_tunnel = method == "connect";
 		add_host(hosts, std::move(host));
@@ -194,10 +239,12 @@ std::int64_t Http1Hosts::end_head()
 	if (std::exchange(is_first_, false) && !head_.offers_http2) // HTTP/2 has more requests to read.
 		first_switch_ = head_.wanted_switch;
 	const bool has_body = head_.is_chunked || head_.body_bytes > 0;
-	if (has_body && !head_.is_body_certain) {
+	if (has_body && !head_.is_framing_certain) {
 		state_ = State::searching;
 		return 0;
 	}
+	if (has_body && head_.may_ignore_body)
+		ignored_body_ = std::make_unique<IgnoredBody>();
 	state_ = head_.is_chunked ? State::chunk_size : State::request_line;
 	return head_.body_bytes.value_or(0);
 }

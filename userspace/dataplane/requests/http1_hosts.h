@@ -2,9 +2,13 @@
 //
 // While all servers agree on the framing, bodies are skipped. After the first ambiguity, the reader searches
 // every later line for a host. So an irregular request is not refused, and it cannot hide another request.
+// Some servers ignore the body of a request such as GET. IgnoredBody reads such a body as they do.
 #pragma once
 
 #include "dataplane/requests/http1_lines.h"
+#include "dataplane/requests/ignored_body.h"
+
+#include <memory>
 
 namespace neuwerk::dataplane {
 
@@ -41,7 +45,7 @@ public:
 	}
 	[[nodiscard]] std::size_t memory_bytes() const
 	{
-		return line_.capacity();
+		return line_.capacity() + (ignored_body_ ? ignored_body_->memory_bytes() : 0);
 	}
 
 private:
@@ -51,10 +55,13 @@ private:
 		Switch wanted_switch = Switch::none;
 		bool is_http10 = false, is_chunked = false, offers_http2 = false;
 		bool lacks_host = false;
-		// Some servers ignore the length of a GET, or a header after a bare LF.
-		bool is_body_certain = false;
+		bool is_framing_certain = false; // Some servers ignore a header after a bare LF.
+		bool may_ignore_body = false;
 	};
 
+	[[nodiscard]] ReadProgress read_line(std::string_view bytes, RequestedHosts &hosts);
+	[[nodiscard]] std::size_t read_ignored_body(std::string_view bytes, RequestedHosts &hosts);
+	void join_readings(RequestedHosts &hosts);
 	void find_host_header(RequestedHosts &hosts);
 	void search(std::string_view line, RequestedHosts &hosts);
 	void shorten_line(RequestedHosts &hosts);
@@ -70,6 +77,8 @@ private:
 	bool follows_host_ = false; // The previous line was a Host header.
 	bool is_line_cut_ = false;  // The current line may have begun earlier.
 	Head head_;
+	std::unique_ptr<IgnoredBody> ignored_body_; // from such a body to the end of the next request line
+	std::int64_t unread_body_bytes_ = 0;        // of that body or its current chunk
 	bool is_first_ = true;
 	Switch first_switch_ = Switch::none;
 };

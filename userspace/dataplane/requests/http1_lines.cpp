@@ -55,6 +55,12 @@ std::optional<std::int64_t> parse_length(std::string_view digits, int base)
 
 } // namespace
 
+bool is_method_without_body(std::string_view method)
+{
+	constexpr std::string_view methods[] = {"get", "head", "delete", "options", "trace", "connect"};
+	return std::ranges::count(methods, method) != 0;
+}
+
 RequestLine RequestLine::of(std::string_view line)
 {
 	const bool has_version = line.find("http/") != npos;

@@ -8,6 +8,11 @@
 
 namespace neuwerk::dataplane {
 
+inline constexpr std::string_view http2_preface_line = "pri * http/2.0";
+
+// Some servers ignore the body of these methods, and read it as the next request.
+[[nodiscard]] bool is_method_without_body(std::string_view method);
+
 struct RequestLine {
 	bool is_request = false;   // Some server may read a request in the line, or in its last part.
 	bool is_regular = false;   // It consists of a method, a target and HTTP/1.0 or HTTP/1.1.

@@ -2,6 +2,7 @@
 #include "proxy/verdicts/test_gate.h"
 
 #include <random>
+#include <sstream>
 
 namespace neuwerk::dataplane::test {
 
@@ -34,18 +35,57 @@ struct Web {
 	}
 };
 
+const Texts methods_without_body{"GET", "HEAD", "DELETE", "OPTIONS", "TRACE"},
+	methods_with_body{"POST", "PUT", "PATCH", "PROPFIND"};
+
+std::string with_body(const std::string &method, const std::string &body, bool is_chunked = false)
+{
+	std::ostringstream framed;
+	if (is_chunked)
+		framed << "Transfer-Encoding: chunked\r\n\r\n"
+		       << std::hex << body.size() << "\r\n"
+		       << body << "\r\n1\r\nx\r\n0\r\n\r\n";
+	else
+		framed << "Content-Length: " << body.size() << "\r\n\r\n" << body;
+	return text(method, " / HTTP/1.1\r\nHost: fit.test\r\n", framed.str());
+}
+
+// The bodies mention the denied host. None has "bad.test" before a CR, which marks a denied request.
 std::string random_requests(std::mt19937 &random)
 {
+	const auto pick = [&](const Texts &texts) { return texts[random() % texts.size()]; };
+	const Texts mentions{"db:\n  host: bad.test\n", "Host: bad.test\n\n",
+			     R"({"url": "http://bad.test/"})", "You can get http://bad.test/a there.\n",
+			     R"({"log":"GET /a HTTP/1.1 referred by https://bad.test/ took 3 ms"})"};
 	std::string stream;
 	for (auto count = 1 + random() % 4; count > 0; count--) {
-		const std::string body = request("bad.test").substr(0, 26); // In a body, it is only data.
-		const Texts forms{request("fit.test"), request("fit.test", upgrade),
-				  request("fit.test", "Content-Length: 26\r\n") + body,
-				  text(request("fit.test", "Transfer-Encoding: chunked\r\n"), "1a\r\n", body,
-				       "\r\n1\r\nx\r\n0\r\n\r\n")};
-		stream += forms[random() % forms.size()];
+		const std::string method = pick(random() % 2 ? methods_with_body : methods_without_body);
+		const std::string mention = pick(mentions), upload = pick(methods_with_body);
+		const bool is_chunked = random() % 2;
+		stream += pick({request("fit.test"), request("fit.test", upgrade),
+				with_body(method, mention, is_chunked),
+				with_body(method, mention + pick(mentions), is_chunked),
+				with_body(upload, "GET / HTTP/1.1\nHost: bad.test\n\n", is_chunked)});
 	}
 	return stream;
+}
+
+// Makes one request a denied one, or hides a denied request in a body that a server may ignore.
+std::string with_denied_request(std::string stream, std::mt19937 &random)
+{
+	const std::string &method = methods_without_body[random() % methods_without_body.size()];
+	switch (random() % 5) {
+	case 0:
+		return stream.replace(stream.find("fit."), 3, "bad");
+	case 1:
+		return stream.replace(stream.rfind("fit."), 3, "bad");
+	case 2:
+		return stream + with_body(method, request("bad.test"), random() % 2);
+	case 3:
+		return stream + with_body(method, "GET / HTTP/1.1\r\nHost: bad.test") + "\r\n" + stream;
+	default:
+		return stream + with_body(method, "GET /?") + with_body("PUT", request("bad.test"));
+	}
 }
 
 // Sends overlapping parts of both streams in any order, and then all of the first one.
@@ -73,8 +113,7 @@ TEST_CASE("no segmentation or retransmission delivers a denied Host, or damages 
 		CAPTURE(seed);
 		std::mt19937 random(seed);
 		const std::string allowed = random_requests(random);
-		std::string denied = allowed;
-		denied.replace(seed % 4 < 2 ? allowed.find("fit.") : allowed.rfind("fit."), 3, "bad");
+		const std::string denied = with_denied_request(allowed, random);
 		gate.wait_ms(200);
 		gate.delivered.clear();
 		Peers peers = connect_http(gate, 40000, seed % 2 == 0);
@@ -178,6 +217,16 @@ TEST_CASE_FIXTURE(Web, "audit mode reports a Host once and ends no connection")
 	CHECK(gate.reports == Texts{"started any", "audited bad policy bad.test"});
 	gate.start_poller();
 	CHECK(peers.client_says(request("bad.test")).runs_in_xdp());
+}
+
+TEST_CASE_FIXTURE(Web, "audit mode reports a request in a body, and no host that is only text")
+{
+	gate.apply({"{id: bad, action: deny, mode: audit, match: {hosts: [bad.test]}}", allow_any});
+	peers.client_says(with_body("GET", "host: bad.test"))
+		.client_says(with_body("PUT", request("bad.test")));
+	CHECK(gate.reports == Texts{"started any"});
+	peers.client_says(with_body("GET", request("bad.test")));
+	CHECK(gate.reports == Texts{"started any", "audited bad policy bad.test"});
 }
 
 TEST_CASE_FIXTURE(Web, "a new policy ends a download only if it denies its Host")
