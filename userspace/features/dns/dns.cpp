@@ -55,7 +55,8 @@ void Dns::restore()
 {
 	const dataplane::SharedMemory memory = context_.enforcer.shared_memory();
 	grants_.emplace(names::Grants::Options{context_.clock, memory.grants, memory.hash_seed,
-					       config_.idle_s, config_.refresh_s, config_.sweep_period_s});
+					       config_.idle_s, config_.refresh_s, config_.sweep_period_s,
+					       std::bind_front(open_contacts, memory)});
 	if (is_on())
 		maintenance_.emplace(context_, *grants_, sharing_, server_).restore();
 	else if (!context_.notify.take_sockets().empty())
@@ -140,8 +141,11 @@ void Dns::import_grants(std::string_view encoded)
 	if (!grants_ || !is_on() || encoded.empty())
 		return;
 	std::vector<names::Grant> received;
-	while (const auto grant = names::decode(encoded))
+	while (const auto grant = names::decode(encoded)) {
 		received.push_back(grant->shifted(grants_->now_s()));
+		received.back().used_s =
+			grants_->now_s(); // Its flow is about to arrive, so it is evicted last.
+	}
 	grants_->adopt(std::move(received), GrantSharing::policy_timeout);
 }
 

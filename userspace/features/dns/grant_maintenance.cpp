@@ -23,31 +23,38 @@ constexpr Duration exchange_period = 100ms, refresh_period = 500ms, eviction_war
 constexpr std::size_t refreshes_per_period = 50;
 constexpr Duration restored_timeout = 60s; // The store may hold a newer policy that allows a restored grant.
 
+} // namespace
+
 // A connection through neuwerk-proxy has no flow entry. It is a socket of this host whose local address is
 // the server's.
-std::vector<names::Contact> open_contacts(const dataplane::SharedMemory &memory)
+std::vector<names::Contact> open_contacts(const dataplane::SharedMemory &memory,
+					  const names::RemoteFilter &is_wanted)
 {
-	std::vector<names::Contact> contacts = names::contacts_in(memory.flow_lines());
+	constexpr std::uint32_t open_states =
+		1u << TCP_SYN_RECV | 1u << TCP_ESTABLISHED | 1u << TCP_CLOSE_WAIT;
+	std::vector<names::Contact> contacts;
+	names::add_contacts(memory.flow_lines(), is_wanted, contacts);
 	const auto add = [&](const netlink::Message &message) {
 		const auto found = message.body<inet_diag_msg>();
 		const std::size_t bytes = found.idiag_family == AF_INET ? sizeof(in_addr) : sizeof(in6_addr);
-		contacts.push_back(
-			{netlink::address_of({reinterpret_cast<const char *>(found.id.idiag_src), bytes}),
-			 netlink::address_of({reinterpret_cast<const char *>(found.id.idiag_dst), bytes})});
+		const Address remote =
+			netlink::address_of({reinterpret_cast<const char *>(found.id.idiag_src), bytes});
+		if (!is_wanted || is_wanted(remote))
+			contacts.push_back(
+				{remote,
+				 netlink::address_of(
+					 {reinterpret_cast<const char *>(found.id.idiag_dst), bytes})});
 	};
 	if (auto kernel = netlink::Socket::open(NETLINK_SOCK_DIAG))
 		for (const std::uint8_t family : {AF_INET, AF_INET6})
 			kernel->ask({SOCK_DIAG_BY_FAMILY, NLM_F_DUMP,
 				     inet_diag_req_v2{.sdiag_family = family,
 						      .sdiag_protocol = IPPROTO_TCP,
-						      .idiag_states = 1u << TCP_ESTABLISHED}},
+						      .idiag_states = open_states}},
 				    add);
-	std::ranges::sort(contacts);
-	contacts.erase(std::ranges::unique(contacts).begin(), contacts.end());
+	names::sort_contacts(contacts);
 	return contacts;
 }
-
-} // namespace
 
 std::int64_t wall_lead_s(const Context &context)
 {
@@ -69,14 +76,18 @@ void GrantMaintenance::restore()
 	if (saved.empty())
 		return;
 	const auto contacts = open_contacts(memory_);
+	const auto is_used = [&](const names::Grant &grant) {
+		return std::ranges::binary_search(contacts, grant.address, {}, &names::Contact::remote);
+	};
 	const auto expired =
 		std::ranges::stable_partition(saved, [&, now_s = grants_.now_s()](const names::Grant &grant) {
-			return grant.until_s >= now_s || !grant.target.empty() ||
-			       std::ranges::binary_search(contacts, grant.address, {},
-							  &names::Contact::remote);
+			return grant.until_s >= now_s || !grant.target.empty() || is_used(grant);
 		});
 	grants_.remember_expired({expired.begin(), expired.end()});
 	saved.erase(expired.begin(), expired.end());
+	// The journal also has evicted grants, so not all may fit. Deny rules need the aliases.
+	std::ranges::stable_partition(
+		saved, [&](const names::Grant &grant) { return !grant.target.empty() || is_used(grant); });
 	// The other members lack these grants if the fabric is new. Half of the queue stays free for new
 	// answers.
 	sharing_.enqueue(

@@ -10,6 +10,10 @@ namespace neuwerk::daemon {
 
 struct Context;
 
+// Reads the flow table and the connections of neuwerk-proxy. The result is ascending.
+[[nodiscard]] std::vector<names::Contact> open_contacts(const dataplane::SharedMemory &memory,
+							const names::RemoteFilter &is_wanted = {});
+
 // Returns the seconds that convert the times of a Grant to Unix time.
 [[nodiscard]] std::int64_t wall_lead_s(const Context &context);
 

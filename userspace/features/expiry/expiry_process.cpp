@@ -7,6 +7,7 @@
 #include "base/timestamps.h"
 #include "base/unix_time.h"
 #include "controller/policy/policy_file_cache.h"
+#include "dataplane/flow_lines.h"
 #include "dataplane/publish/policy_bank.h"
 #include "features/dns/proxy/journal.h"
 #include "features/expiry/expiry_job.h"
@@ -75,12 +76,30 @@ std::vector<names::Grant> saved_grants(const ExpiryJob &job, Instant stopped_at)
 	return saved;
 }
 
+// A connection through neuwerk-proxy needs no grant once it is open.
+std::vector<names::Contact> flow_contacts(const std::string &bpffs, const names::RemoteFilter &is_wanted)
+{
+	std::vector<names::Contact> contacts;
+	for (std::uint32_t number = 0; number < NW_FLOW_SEGMENTS; number++) {
+		const auto segment = dataplane::Map::open(text(bpffs, '/', dataplane::segment_name(number)),
+							  sizeof(nw_flow_line), dataplane::Access::read);
+		if (!segment)
+			break;
+		names::add_contacts(segment->elements<nw_flow_line>(), is_wanted, contacts);
+	}
+	names::sort_contacts(contacts);
+	return contacts;
+}
+
 // An expired rule changes the numbers of the grant sets, so the grants are evaluated again.
 Result<> activate_with_grants(const ExpiryJob &job, const dataplane::PinnedMaps &maps,
 			      const policy::CompiledPolicy &compiled, const std::vector<names::Grant> &saved)
 {
 	const SystemClock clock;
-	names::Grants grants({clock, maps.grants.elements<__u64>(), maps.config.as<nw_config>()->hash_seed});
+	names::Grants grants({.clock = clock,
+			      .table = maps.grants.elements<__u64>(),
+			      .hash_seed = maps.config.as<nw_config>()->hash_seed,
+			      .open_contacts = std::bind_front(flow_contacts, job.bpffs)});
 	grants.adopt(saved, {});
 	const names::NameRules rules(compiled.resolved()->policy, {.internal = job.surroundings.internal,
 								   .sets = compiled.classifier().sets});

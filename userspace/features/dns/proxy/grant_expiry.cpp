@@ -1,4 +1,4 @@
-// Extends the grants that flows use, and removes those that have expired or must make space.
+// Extends the grants that flows use, and removes those that have expired.
 #include "features/dns/proxy/grant_expiry.h"
 
 #include "features/dns/proxy/refresher.h"
@@ -8,6 +8,24 @@
 
 namespace neuwerk::names {
 
+namespace {
+
+bool can_be_held(const Host &host)
+{
+	return host.membership->opens || host.membership->denials.empty();
+}
+
+} // namespace
+
+bool GrantExpiry::is_used(const Host &host, const Address &address,
+			  const std::vector<Contact> &contacts) const
+{
+	return can_be_held(host) &&
+	       std::ranges::any_of(
+		       std::ranges::equal_range(contacts, address, {}, &Contact::remote),
+		       [&](const Contact &flow) { return rules_.holds(host.group, flow.inside); });
+}
+
 // An address that is always in use would keep every name that it ever had: flows hold the latest ones only.
 void GrantExpiry::hold(const std::vector<Contact> &contacts, std::int64_t now_s)
 {
@@ -15,16 +33,13 @@ void GrantExpiry::hold(const std::vector<Contact> &contacts, std::int64_t now_s)
 	std::vector<std::pair<Host *, HostAddress *>> held;
 	table_.for_each([&](Host &host) {
 		for (HostAddress &entry : host.addresses()) {
-			const auto flows =
-				std::ranges::equal_range(contacts, entry.address, {}, &Contact::remote);
 			entry.is_in_use = false;
-			if (flows.empty() || (!host.membership->opens && !host.membership->denials.empty()))
+			if (!can_be_held(host) ||
+			    !std::ranges::binary_search(contacts, entry.address, {}, &Contact::remote))
 				continue;
 			const auto [use, is_new] = uses.try_emplace({entry.address, host.group});
 			if (is_new)
-				use->second = std::ranges::any_of(flows, [&](const Contact &flow) {
-					return rules_.holds(host.group, flow.inside);
-				});
+				use->second = is_used(host, entry.address, contacts);
 			if (use->second)
 				held.emplace_back(&host, &entry);
 		}
@@ -84,63 +99,6 @@ void GrantExpiry::sweep(const std::vector<Contact> &contacts, std::int64_t now_s
 			}
 		table_.drop_if_empty(host);
 	});
-	is_all_in_use_ = false;
-}
-
-// Evicts a sixteenth at once, because that sorts all hosts. Names without an effect go first and those of
-// small groups last, so that one group cannot displace the others.
-void GrantExpiry::evict_if_full()
-{
-	constexpr std::size_t small_group_count = Grants::limit_count / 64;
-	if (is_all_in_use_ || !table_.is_filled(FillLevel::before_eviction))
-		return;
-	std::vector<std::tuple<bool, bool, std::uint64_t, Host *>> order;
-	auto group_sizes = table_.group_sizes();
-	table_.for_each([&](Host &host) {
-		order.emplace_back(*host.membership != Membership(),
-				   group_sizes[host.group] < small_group_count, host.last_use, &host);
-	});
-	std::ranges::sort(order);
-	for (auto next = order.begin(); next != order.end() && table_.is_filled(FillLevel::after_eviction);
-	     ++next) {
-		Host &host = *std::get<Host *>(*next);
-		for (std::size_t at = host.addresses().size(); at-- > 0;)
-			if (!host.addresses()[at].is_in_use || !std::get<0>(*next)) {
-				expire(host, at);
-				evicted_count++;
-			}
-		while (host.addresses().empty() && !host.targets().empty())
-			aliases_.remove_target(host, 0);
-		table_.drop_if_empty(host);
-	}
-	is_all_in_use_ = table_.is_filled(FillLevel::after_eviction);
-}
-
-// Makes space for an answer among the addresses of one name. If all are in use, one of them is evicted too.
-// Its flows continue until the next policy change.
-void GrantExpiry::evict_addresses(Host &host, std::span<const Address> coming)
-{
-	std::span<const HostAddress> addresses = host.addresses();
-	if (addresses.size() + coming.size() <= Grants::addresses_per_name)
-		return;
-	std::vector<Address> sorted(coming.begin(), coming.end());
-	std::ranges::sort(sorted);
-	const auto is_coming = [&](const HostAddress &entry) {
-		return std::ranges::binary_search(sorted, entry.address);
-	};
-	const auto rank = [&](const HostAddress &entry) {
-		return std::tuple(is_coming(entry), entry.is_in_use, std::int64_t{entry.used_s});
-	};
-	const std::size_t new_count =
-		coming.size() - static_cast<std::size_t>(std::ranges::count_if(addresses, is_coming));
-	while (addresses.size() + new_count > Grants::addresses_per_name) {
-		const auto oldest = std::ranges::min_element(addresses, {}, rank);
-		if (oldest == addresses.end() || is_coming(*oldest))
-			return;
-		expire(host, static_cast<std::size_t>(oldest - addresses.begin()));
-		addresses = host.addresses();
-		evicted_count++;
-	}
 }
 
 } // namespace neuwerk::names

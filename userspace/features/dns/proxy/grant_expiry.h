@@ -1,4 +1,4 @@
-// Expires and evicts grants. A grant stays while a flow of its group uses the address.
+// Expires grants. A grant stays while a flow of its group uses the address.
 #pragma once
 
 #include "features/dns/proxy/alias_index.h"
@@ -14,21 +14,18 @@ public:
 	}
 
 	void sweep(const std::vector<Contact> &contacts, std::int64_t now_s);
-	void evict_if_full();
-	void evict_addresses(Host &host, std::span<const Address> coming);
-
-	std::uint64_t evicted_count = 0;
-
-private:
+	// Marks and extends the grants that are in use.
 	void hold(const std::vector<Contact> &contacts, std::int64_t now_s);
+	[[nodiscard]] bool is_used(const Host &host, const Address &address,
+				   const std::vector<Contact> &contacts) const;
 	void expire(Host &host, std::size_t index);
 
+private:
 	const NameRules &rules_;
 	const Grants::Options &options_;
 	HostTable &table_;
 	AliasIndex &aliases_;
 	Refresher &refresher_;
-	bool is_all_in_use_ = false; // Eviction is futile until the next sweep.
 };
 
 } // namespace neuwerk::names

@@ -10,7 +10,8 @@ namespace neuwerk::names {
 GrantIndex::GrantIndex(std::shared_ptr<const GrantPolicy> policy, const Grants::Options &options,
 		       Refresher &refresher)
     : policy_(std::move(policy)), options_(options), table_(*policy_, options),
-      aliases_(policy_->rules, table_), expiry_(policy_->rules, options, table_, aliases_, refresher)
+      aliases_(policy_->rules, table_), expiry_(policy_->rules, options, table_, aliases_, refresher),
+      eviction_(options, table_, aliases_, expiry_)
 {
 }
 
@@ -26,7 +27,7 @@ Result<> GrantIndex::bind(const Grants::Answered &answered, std::int64_t now_s)
 	const std::vector<model::GroupNumber> &others = answered.verdict.other_groups;
 	bool is_new = false;
 	for (std::size_t index = 0; index <= others.size(); index++) {
-		expiry_.evict_if_full();
+		eviction_.evict_if_full(now_s);
 		Host *host = table_.find_or_add(index == 0 ? answered.verdict.group : others[index - 1],
 						answered.name);
 		if (!host)
@@ -55,7 +56,7 @@ Result<bool> GrantIndex::record(Host &host, const Grants::Answered &answered, st
 			  .ttl_end_s = now_s + answered.ttl_s,
 			  .until_s = now_s + std::max(answered.ttl_s, Grants::ttl_floor_s) + options_.idle_s,
 			  .used_s = now_s};
-	expiry_.evict_addresses(host, answered.addresses);
+	eviction_.make_room(host, answered.addresses, false, now_s);
 	for (const Address &address : answered.addresses) {
 		entry.address = address;
 		auto merged = table_.merge(host, entry, true);
@@ -69,7 +70,7 @@ Result<bool> GrantIndex::record(Host &host, const Grants::Answered &answered, st
 // These times may come from another clock, so none may exceed what an answer could give.
 bool GrantIndex::adopt(const Grant &grant, std::int64_t now_s)
 {
-	expiry_.evict_if_full();
+	eviction_.evict_if_full(now_s);
 	const model::GroupNumber group = policy_->rules.group_named(grant.group);
 	const bool is_ungrouped =
 		policy_->rules.has_packet_order() && grant.group == policy_->rules.group_name(NW_NO_GROUP);
@@ -80,7 +81,7 @@ bool GrantIndex::adopt(const Grant &grant, std::int64_t now_s)
 	const std::int64_t answered_s = std::min(grant.answered_s, now_s);
 	const std::int64_t until_s = std::min(grant.until_s, now_s + ttl_limit_s + options_.idle_s);
 	if (grant.target.empty()) {
-		expiry_.evict_addresses(*host, {&grant.address, 1});
+		eviction_.make_room(*host, {&grant.address, 1}, true, now_s);
 		(void)table_.merge(*host,
 				   {grant.address, grant.is_in_use, 0, answered_s,
 				    std::min(grant.ttl_end_s, now_s + ttl_limit_s), until_s,
@@ -96,7 +97,7 @@ bool GrantIndex::adopt(const Grant &grant, std::int64_t now_s)
 GrantIndex::Handover GrantIndex::begin_handover()
 {
 	is_handing_over_ = true;
-	Handover all{policy_, {}, table_.use_count, expiry_.evicted_count};
+	Handover all{policy_, {}, table_.use_count, eviction_.evicted_count};
 	table_.for_each([&](const Host &host) { all.hosts.push_back(host.clone()); });
 	return all;
 }
@@ -104,7 +105,7 @@ GrantIndex::Handover GrantIndex::begin_handover()
 GrantIndex::Handover GrantIndex::end_handover()
 {
 	is_handing_over_ = false;
-	Handover rest{policy_, {}, table_.use_count, expiry_.evicted_count};
+	Handover rest{policy_, {}, table_.use_count, eviction_.evicted_count};
 	for (const auto &[group, name] : std::exchange(changed_, {}))
 		if (const Host *host = table_.find(group, name))
 			rest.hosts.push_back(host->clone());
@@ -113,15 +114,16 @@ GrantIndex::Handover GrantIndex::end_handover()
 
 // Clients keep their grants when their group is renamed, split or merged, as far as the rules of
 // their new group allow it.
-void GrantIndex::take_over(const Handover &before)
+bool GrantIndex::take_over(const Handover &before, const std::vector<Contact> *contacts)
 {
 	table_.use_count = before.use_count;
-	expiry_.evicted_count = before.evicted_count;
+	eviction_.evicted_count = before.evicted_count;
 	if (before.hosts.empty())
-		return;
+		return true;
 	table_.reserve(before.hosts.size());
 	const NameRules &then = before.policy->rules, &now = policy_->rules;
 	const auto successors = now.successors(then);
+	bool has_all = true;
 	for (const bool is_moved : {false, true})
 		for (const Host::Pointer &copy : before.hosts) {
 			const Host &old = *copy;
@@ -129,7 +131,7 @@ void GrantIndex::take_over(const Handover &before)
 			const model::GroupNumber same =
 				was == NW_NO_GROUP ? was : now.group_named(then.group_name(was));
 			if (!is_moved && (same != NW_NO_GROUP || was == NW_NO_GROUP))
-				carry(old, same, false);
+				has_all &= carry(old, same, false, contacts);
 			if (!is_moved)
 				continue;
 			std::vector<model::GroupNumber> groups = now.heirs(then, was, old.name());
@@ -137,16 +139,27 @@ void GrantIndex::take_over(const Handover &before)
 				std::ranges::copy(successors[model::index_of_group(was)],
 						  std::back_inserter(groups));
 			for (const model::GroupNumber group : groups)
-				if (group != same && !table_.is_filled(FillLevel::after_eviction))
-					carry(old, group, true);
+				if (group != same)
+					has_all &=
+						(contacts || !table_.is_filled(FillLevel::after_eviction)) &&
+						carry(old, group, true, contacts);
 		}
+	return has_all;
 }
 
-void GrantIndex::carry(const Host &old, model::GroupNumber group, bool is_update)
+bool GrantIndex::carry(const Host &old, model::GroupNumber group, bool is_update,
+		       const std::vector<Contact> *contacts)
 {
 	Host *host = table_.find_or_add(group, old.name());
 	if (!host)
-		return;
+		return true;
+	const auto is_carried = [&](const HostAddress &entry) {
+		return !contacts || expiry_.is_used(*host, entry.address, *contacts);
+	};
+	if (contacts && std::ranges::none_of(old.addresses(), is_carried)) {
+		table_.drop_if_empty(*host);
+		return true;
+	}
 	host->last_use = std::max(host->last_use, old.last_use);
 	for (AliasTarget target : old.targets()) {
 		target.reported_s = is_update ? Second() : target.reported_s;
@@ -154,11 +167,13 @@ void GrantIndex::carry(const Host &old, model::GroupNumber group, bool is_update
 	}
 	if (!old.targets().empty())
 		table_.update_membership(*host);
+	bool has_all = true;
 	for (HostAddress entry : old.addresses()) {
 		entry.reported_s = is_update ? Second() : entry.reported_s;
-		(void)table_.merge(*host, entry, false);
+		has_all &= !is_carried(entry) || table_.merge(*host, entry, false).has_value();
 	}
 	table_.drop_if_empty(*host);
+	return has_all;
 }
 
 // Records the rest of the answer for the other origins of each name in its chain.
@@ -210,7 +225,7 @@ void GrantIndex::for_each(const std::function<void(Grant)> &visit, const std::op
 
 Grants::Counts GrantIndex::counts() const
 {
-	Grants::Counts counts{.by_group = {}, .evicted = expiry_.evicted_count};
+	Grants::Counts counts{.by_group = {}, .evicted = eviction_.evicted_count};
 	for (const auto &[group, size] : table_.group_sizes())
 		counts.by_group.emplace_back(policy_->rules.group_name(group), size);
 	return counts;

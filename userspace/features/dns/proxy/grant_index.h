@@ -1,7 +1,7 @@
 // Records answers as the grants of one policy generation. Only one thread may use it at a time.
 #pragma once
 
-#include "features/dns/proxy/grant_expiry.h"
+#include "features/dns/proxy/grant_eviction.h"
 
 #include <set>
 
@@ -14,9 +14,14 @@ public:
 
 	[[nodiscard]] Result<> bind(const Grants::Answered &answered, std::int64_t now_s);
 	[[nodiscard]] bool adopt(const Grant &grant, std::int64_t now_s); // false: the policy refuses it
-	void sweep(const std::vector<Contact> &contacts, std::int64_t now_s)
+	[[nodiscard]] EvictedGrants sweep(const std::vector<Contact> &contacts, std::int64_t now_s)
 	{
 		expiry_.sweep(contacts, now_s);
+		return eviction_.sweep(contacts, now_s);
+	}
+	void restore_used(const EvictedGrants &evicted, const std::vector<Contact> &contacts)
+	{
+		eviction_.restore_used(evicted, contacts);
 	}
 
 	// The next index is filled while this one serves queries. begin_handover() copies all hosts, and
@@ -28,7 +33,8 @@ public:
 	};
 	[[nodiscard]] Handover begin_handover();
 	[[nodiscard]] Handover end_handover();
-	void take_over(const Handover &before);
+	// Returns whether all grants have fitted. With `contacts`, it takes only those that are in use.
+	bool take_over(const Handover &before, const std::vector<Contact> *contacts = nullptr);
 
 	[[nodiscard]] std::vector<std::string> origins_of(std::string_view target, const Address &client,
 							  std::int64_t now_s) const;
@@ -53,14 +59,16 @@ private:
 	// Returns whether the answer was new to the host.
 	[[nodiscard]] Result<bool> record(Host &host, const Grants::Answered &answered, std::int64_t now_s);
 	void spread(const Grants::Answered &answered, std::int64_t now_s);
-	void carry(const Host &old, model::GroupNumber group, bool is_update);
+	[[nodiscard]] bool carry(const Host &old, model::GroupNumber group, bool is_update,
+				 const std::vector<Contact> *contacts);
 
 	const std::shared_ptr<const GrantPolicy> policy_;
 	const Grants::Options &options_;
 	HostTable table_;
 	AliasIndex aliases_;
-	GrantExpiry
-		expiry_; // It uses the shared Refresher, so take_over(), which has no lock, must not evict.
+	GrantExpiry expiry_;
+	GrantEviction
+		eviction_; // It uses the shared Refresher, so take_over(), which has no lock, must not evict.
 	bool is_handing_over_ = false;
 	std::set<std::pair<model::GroupNumber, std::string>> changed_; // during a handover
 };

@@ -46,21 +46,26 @@ std::span<const Network> GrantPolicy::protected_for(std::string_view name) const
 }
 
 // A flow counts while one of its directions is open.
-std::vector<Contact> contacts_in(std::span<const nw_flow_line> flows)
+void add_contacts(std::span<const nw_flow_line> flows, const RemoteFilter &is_wanted,
+		  std::vector<Contact> &contacts)
 {
-	std::vector<Contact> found;
 	for (const nw_flow_line &shared : flows)
 		if (nw_flow_line line; nw_read_sequenced(&shared, &line, NW_LINE_WORDS) == NW_READ_stable &&
 				       line.protocol != NW_LINE_PROTOCOL_DEAD &&
-				       !(line.seen & (NW_SEEN_FIN | NW_SEEN_RST)))
-			found.push_back({model::from_abi(line.remote), model::from_abi(line.inside)});
-	std::ranges::sort(found);
-	found.erase(std::ranges::unique(found).begin(), found.end());
-	return found;
+				       !(line.seen & (NW_SEEN_FIN | NW_SEEN_RST)) &&
+				       (!is_wanted || is_wanted(model::from_abi(line.remote))))
+			contacts.push_back({model::from_abi(line.remote), model::from_abi(line.inside)});
+}
+
+void sort_contacts(std::vector<Contact> &contacts)
+{
+	std::ranges::sort(contacts);
+	contacts.erase(std::ranges::unique(contacts).begin(), contacts.end());
 }
 
 Grants::Grants(Options options)
-    : options_(options), refresher_(std::make_unique<Refresher>(options.refresh_s, options.idle_s))
+    : options_(std::move(options)),
+      refresher_(std::make_unique<Refresher>(options_.refresh_s, options_.idle_s))
 {
 }
 Grants::~Grants() = default;
@@ -81,7 +86,12 @@ Result<> Grants::swap_policy(GrantPolicy policy, const std::function<Result<>()>
 		{
 			const GrantIndex::Handover all = index_->begin_handover();
 			lock.unlock();
-			index->take_over(all);
+			if (!index->take_over(all)) { // Begin again, with the grants that are in use.
+				const std::vector<Contact> contacts = options_.open_contacts({});
+				index = std::make_unique<GrantIndex>(shared, options_, *refresher_);
+				index->take_over(all, &contacts);
+				index->take_over(all);
+			}
 		}
 		lock.lock();
 		index->take_over(index_->end_handover());
@@ -172,14 +182,19 @@ void Grants::adopt_waiting()
 void Grants::sweep(const std::vector<Contact> &contacts)
 {
 	const std::lock_guard handover_lock(handover_mutex_);
-	const std::lock_guard lock(mutex_);
+	std::unique_lock lock(mutex_);
 	if (!index_)
 		return;
 	const std::size_t size = index_->table().size();
 	version_++;
-	index_->sweep(contacts, now_s());
+	const EvictedGrants evicted = index_->sweep(contacts, now_s());
 	if (size >= index_->table().size() + heap_trim_count)
 		expect_free_memory();
+	lock.unlock();
+	const std::vector<Contact> later_contacts = contacts_of(evicted, options_);
+	lock.lock();
+	index_->restore_used(evicted, later_contacts);
+	version_++;
 	adopt_waiting();
 }
 

@@ -18,7 +18,7 @@ struct Grant {
 	std::string group, name;
 	Address address;
 	std::int64_t answered_s = 0, ttl_end_s = 0, until_s = 0;
-	bool is_in_use = false;  // at the last sweep
+	bool is_in_use = false;  // at the last sweep or eviction
 	bool is_own = false;     // This node created it, and shares it.
 	std::string target = {}; // If set, this is an alias of the name, and `address` is unspecified.
 	bool opens = true;       // False: Neuwerk only remembers the address, for findings and deny rules.
@@ -65,7 +65,11 @@ struct Contact { // of a flow
 	Address remote, inside;
 	auto operator<=>(const Contact &) const = default;
 };
-[[nodiscard]] std::vector<Contact> contacts_in(std::span<const nw_flow_line> flows); // ascending
+using RemoteFilter = std::function<bool(const Address &)>; // empty: every address
+// Appends the contacts of the open flows. sort_contacts() must follow.
+void add_contacts(std::span<const nw_flow_line> flows, const RemoteFilter &is_wanted,
+		  std::vector<Contact> &contacts);
+void sort_contacts(std::vector<Contact> &contacts); // and removes duplicates
 
 class GrantIndex;
 class Refresher;
@@ -74,8 +78,10 @@ class Refresher;
 class Grants {
 public:
 	static constexpr std::size_t limit_count = 3 << 17;
-	static constexpr std::size_t addresses_per_name = 512; // and group
-	static constexpr std::int64_t alias_grace_s = 30;      // A cache counts the TTL from a later moment.
+	// These two are per name and group. A name may have more unused addresses until the next eviction.
+	static constexpr std::size_t unused_addresses_per_name = 512;
+	static constexpr std::size_t addresses_per_name = 8192;
+	static constexpr std::int64_t alias_grace_s = 30; // A cache counts the TTL from a later moment.
 	static constexpr std::size_t held_names_per_address = 64;
 	static constexpr std::uint32_t ttl_floor_s = 60;
 	static constexpr Duration bind_timeout = std::chrono::seconds(1);
@@ -87,6 +93,9 @@ public:
 		std::uint32_t idle_s = 420;  // that a grant outlives its TTL, and its last flow
 		std::uint32_t refresh_s = 0; // for which an unused grant is refreshed; 0: never
 		std::uint32_t sweep_period_s = 30;
+		// Reads the connections that are open now, in ascending order. Any thread may call it.
+		std::function<std::vector<Contact>(const RemoteFilter &)> open_contacts =
+			[](const RemoteFilter &) { return std::vector<Contact>(); };
 	};
 	explicit Grants(Options options);
 	~Grants();

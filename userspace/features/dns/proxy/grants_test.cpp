@@ -131,53 +131,34 @@ TEST_CASE("updates are reported once, and again when they last a quarter of the 
 	CHECK(count == 3);
 }
 
-TEST_CASE("a name keeps 512 addresses, and evicts the oldest that is not in use")
-{
-	World world;
-	for (std::uint32_t i = 0; i < Grants::addresses_per_name; i++)
-		REQUIRE(grant(world, "s3.example", ipv4(0x64400000 + i), 0));
-	pass(world, 30s, {{ipv4(0x64400000), app}});
-	CHECK(grant(world, "s3.example", web, 5));
-	CHECK_FALSE(world.is_granted(ipv4(0x64400001)));
-	CHECK(world.is_granted(ipv4(0x64400002)));
-	for (std::uint32_t i = 0; i < 1000; i++)
-		REQUIRE(grant(world, "s3.example", ipv4(0x64500000 + i), 0));
-	CHECK(world.is_granted(ipv4(0x64400000)));
-	CHECK(world.grants.counts().evicted == 1001);
-}
-
-TEST_CASE("a name whose addresses are all in use still resolves")
-{
-	World world;
-	std::vector<Contact> contacts;
-	for (std::uint32_t i = 0; i < Grants::addresses_per_name; i++) {
-		REQUIRE(grant(world, "s3.example", ipv4(0x64400000 + i), 0));
-		contacts.push_back({ipv4(0x64400000 + i), app});
-	}
-	pass(world, 30s, contacts);
-	CHECK(grant(world, "s3.example", web, 0));
-	CHECK(world.grants.counts().evicted == 1);
-}
-
 TEST_CASE("a closed connection does not keep its address in use")
 {
 	std::array<nw_flow_line, 2> lines{};
 	for (nw_flow_line &line : lines)
 		line = {.sequence = 2, .protocol = NW_PROTOCOL_TCP};
+	const auto count = [&](const RemoteFilter &is_wanted) {
+		std::vector<Contact> contacts;
+		add_contacts(lines, is_wanted, contacts);
+		return contacts.size();
+	};
 	lines[0].seen = NW_SEEN_FIN;
-	CHECK(contacts_in(lines).size() == 1);
+	CHECK(count({}) == 1);
+	CHECK(count([](const Address &remote) { return remote == web; }) == 0);
 	lines[1].seen = NW_SEEN_FIN;
-	CHECK(contacts_in(lines).empty());
+	CHECK(count({}) == 0);
 }
 
 TEST_CASE("a group that fills the table evicts its own oldest grants, and loses nothing to a new policy")
 {
+	constexpr Address late_web = ipv4(0xc6336403);
 	World world;
 	const std::string groups = group(allow("example")) + group(allow("example"), "small", "10.1.0.0/24");
 	world.enforce(groups);
 	REQUIRE(grant(world, "small.example", web, 0, 1));
 	REQUIRE(grant(world, "used.example", other_web, 0));
-	pass(world, 30s, {{other_web, app}});
+	REQUIRE(grant(world, "late.example", late_web, 0));
+	world.flows = {{other_web, app}}; // No sweep has seen it.
+	world.after_flows = [&] { world.flows.push_back({late_web, app}); };
 	std::uint32_t count = 0;
 	while (count < 270'000 && grant(world, text('h', count, ".example"), ipv4(0x64400000 + count), 0))
 		count++;
@@ -186,8 +167,9 @@ TEST_CASE("a group that fills the table evicts its own oldest grants, and loses 
 	CHECK(world.is_granted(ipv4(0x64400000 + count / 2)));
 	CHECK(world.is_granted(web, 1));
 	CHECK(world.is_granted(other_web));
+	CHECK(world.is_granted(late_web));
 	world.enforce(groups);
-	CHECK(world.grants.counts().carried + world.grants.counts().evicted == count + 2);
+	CHECK(world.grants.counts().carried + world.grants.counts().evicted == count + 3);
 }
 
 TEST_CASE("a name with one address takes less than 200 bytes, also after a restart" *

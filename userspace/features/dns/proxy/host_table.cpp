@@ -105,9 +105,9 @@ Result<bool> HostTable::merge(Host &host, const HostAddress &entry, bool is_own)
 		    }))
 			return false;
 		if (host.addresses().size() >= Grants::addresses_per_name)
-			return fail(ErrorKind::resource_exhausted,
-				    text("the name has more than ", Grants::addresses_per_name,
-					 " addresses in use"));
+			return fail(
+				ErrorKind::resource_exhausted,
+				text("the name has more than ", Grants::addresses_per_name, " addresses"));
 		Names &names = names_[entry.address];
 		if (is_filled(FillLevel::full) ||
 		    !writer_.add(writer_name(host), entry.address, names.count + 1)) {
@@ -236,10 +236,10 @@ std::string HostTable::name_of(const Address &address) const
 							    : std::string(found->second.last->name());
 }
 
-bool HostTable::is_filled(FillLevel level) const
+bool HostTable::is_filled(FillLevel level, std::size_t leaving_count) const
 {
 	const auto sixteenths = static_cast<std::size_t>(level);
-	return size_ + target_count >= Grants::limit_count / 16 * sixteenths ||
+	return size_ + target_count - leaving_count >= Grants::limit_count / 16 * sixteenths ||
 	       writer_.word_count() >= GrantTable::word_limit_count / 16 * sixteenths;
 }
 

@@ -14,6 +14,19 @@ enum class FillLevel { after_eviction = 14, before_eviction = 15, full = 16 }; /
 
 class HostTable {
 public:
+	struct Key {
+		Key(model::GroupNumber number, std::string_view text) : group(number), name(text) {}
+		Key(const Host::Pointer &host) : Key(host->group, host->name()) {}
+		model::GroupNumber group;
+		std::string_view name;
+	};
+	struct Hash {
+		using is_transparent = void;
+		std::uint64_t seed;
+		std::size_t operator()(const Key &key) const noexcept;
+		std::size_t operator()(const Address &address) const noexcept;
+	};
+
 	HostTable(const GrantPolicy &policy, const Grants::Options &options);
 
 	[[nodiscard]] Host *find(model::GroupNumber group, std::string_view name) const;
@@ -44,7 +57,8 @@ public:
 	[[nodiscard]] Grant grant_of(const Host &host, const AliasTarget &target) const;
 
 	[[nodiscard]] std::string name_of(const Address &address) const;
-	[[nodiscard]] bool is_filled(FillLevel level) const;
+	// `leaving_count` of the alias targets are about to be removed.
+	[[nodiscard]] bool is_filled(FillLevel level, std::size_t leaving_count = 0) const;
 	[[nodiscard]] std::size_t size() const // in grants, without aliases
 	{
 		return size_;
@@ -60,18 +74,6 @@ public:
 	std::uint64_t removal_count = 0; // of addresses, alias targets and memberships
 
 private:
-	struct Key {
-		Key(model::GroupNumber number, std::string_view text) : group(number), name(text) {}
-		Key(const Host::Pointer &host) : Key(host->group, host->name()) {}
-		model::GroupNumber group;
-		std::string_view name;
-	};
-	struct Hash {
-		using is_transparent = void;
-		std::uint64_t seed;
-		std::size_t operator()(const Key &key) const noexcept;
-		std::size_t operator()(const Address &address) const noexcept;
-	};
 	struct KeyEqual {
 		using is_transparent = void;
 		bool operator()(const Key &a, const Key &b) const

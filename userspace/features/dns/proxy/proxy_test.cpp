@@ -133,13 +133,14 @@ TEST_CASE("a cached answer grants its address again within one second, if that i
 		world.resolve("a.example", web);
 		CHECK(world.is_granted(web));
 	}
-	SUBCASE("after another answer has evicted it")
+	SUBCASE("after its eviction")
 	{
 		std::vector<std::string> records;
-		for (std::uint32_t number = 0; number < Grants::addresses_per_name; number++)
+		for (std::uint32_t number = 0; number < Grants::unused_addresses_per_name; number++)
 			records.push_back(address_record("a.example", ipv4(0xc6120000 + number)));
 		constexpr std::uint16_t any = 255;
 		world.exchange(query("a.example", any), records);
+		world.grants.sweep({});
 		REQUIRE(!world.is_granted(web));
 		world.resolve("a.example", web);
 		CHECK(world.is_granted(web));

@@ -28,7 +28,7 @@ void Refresher::enqueue(Grant grant, bool is_urgent)
 	if (is_urgent && pending.queued)
 		queue_.splice(queue_.begin(), queue_, *pending.queued);
 	std::erase_if(pending.grants, [&](const Grant &each) { return is_same_grant(each, grant); });
-	if (pending.grants.size() < Grants::addresses_per_name)
+	if (pending.grants.size() < Grants::unused_addresses_per_name)
 		pending.grants.push_back(std::move(grant));
 }
 

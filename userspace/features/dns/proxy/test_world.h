@@ -180,6 +180,16 @@ struct World : Wire {
 		time = end;
 	}
 
+	[[nodiscard]] std::vector<Contact> open_contacts(const RemoteFilter &is_wanted) const
+	{
+		std::vector<Contact> found = flows;
+		std::erase_if(found,
+			      [&](const Contact &each) { return is_wanted && !is_wanted(each.remote); });
+		sort_contacts(found);
+		if (after_flows)
+			after_flows();
+		return found;
+	}
 	[[nodiscard]] Instant now() const override
 	{
 		return time;
@@ -212,7 +222,12 @@ struct World : Wire {
 	std::mt19937_64 chance{settings.upstream_timeout_ms};
 	std::vector<__u64> table;
 	std::uint32_t generation = 0;
-	Grants grants{{.clock = *this, .table = table, .refresh_s = 86'400}};
+	std::vector<Contact> flows;        // the open connections
+	std::function<void()> after_flows; // runs whenever Grants has read them
+	Grants grants{{.clock = *this,
+		       .table = table,
+		       .refresh_s = 86'400,
+		       .open_contacts = std::bind_front(&World::open_contacts, this)}};
 	std::map<ChannelId, Sent> channels;
 	std::vector<Sent> sent;
 	std::vector<std::string> replies, denials;
