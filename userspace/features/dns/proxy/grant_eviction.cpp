@@ -151,8 +151,7 @@ EvictedGrants GrantEviction::sweep(const std::vector<Contact> &contacts, std::in
 	return evicted;
 }
 
-void GrantEviction::make_room(const Host &host, std::span<const Address> coming, bool must_fit,
-			      std::int64_t now_s)
+void GrantEviction::make_room(const Host &host, std::span<const Address> coming, std::int64_t now_s)
 {
 	constexpr std::size_t crowded_count = 2 * Grants::unused_addresses_per_name;
 	if (host.addresses().size() + coming.size() <= crowded_count)
@@ -161,8 +160,9 @@ void GrantEviction::make_room(const Host &host, std::span<const Address> coming,
 		host.addresses(), [](const HostAddress &entry) { return !entry.is_in_use; }));
 	const bool is_full = host.addresses().size() + coming.size() > Grants::addresses_per_name;
 	const Instant begin = options_.clock.now();
-	if (begin < pause_end_ ? !(must_fit && is_full && unused_count > Grants::unused_addresses_per_name)
-			       : !is_full && unused_count + coming.size() <= crowded_count)
+	const bool is_due = begin < pause_end_ ? is_full && unused_count >= Grants::addresses_per_name / 4
+					       : is_full || unused_count + coming.size() > crowded_count;
+	if (!is_due)
 		return;
 	std::vector<Address> sorted(coming.begin(), coming.end());
 	std::ranges::sort(sorted);

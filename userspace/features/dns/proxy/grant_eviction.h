@@ -35,9 +35,9 @@ public:
 	}
 
 	void evict_if_full(std::int64_t now_s);
-	// Trims all names if this one would have twice its unused addresses. A saved or shared grant does not
-	// come again, so `must_fit` ends the pause for a name that is full.
-	void make_room(const Host &host, std::span<const Address> coming, bool must_fit, std::int64_t now_s);
+	// Trims all names if this one would have twice its unused addresses. A full name ends the pause,
+	// unless so many of its addresses are in use that trimming gains little.
+	void make_room(const Host &host, std::span<const Address> coming, std::int64_t now_s);
 
 	// Steps 2 and 3 of a sweep.
 	[[nodiscard]] EvictedGrants sweep(const std::vector<Contact> &contacts, std::int64_t now_s);

@@ -132,7 +132,7 @@ TEST_CASE_FIXTURE(Rotation,
 	CHECK(rotate(1));
 }
 
-TEST_CASE_FIXTURE(Rotation, "reading the connections takes a tenth of the time at most, and answers continue")
+TEST_CASE_FIXTURE(Rotation, "evictions pause between their reads of the connections, and no answer fails")
 {
 	Duration reading{};
 	after_flows = [&] {
@@ -146,6 +146,7 @@ TEST_CASE_FIXTURE(Rotation, "reading the connections takes a tenth of the time a
 	CHECK(has_all_used());
 	CHECK(reading > 40ms);
 	CHECK(reading <= (time - begin) / (1 + GrantEviction::pause_factor) + 20ms);
+	CHECK(rotate(2 * Grants::addresses_per_name, "s3.example", 64)); // faster than any pause
 }
 
 TEST_CASE_FIXTURE(Rotation,

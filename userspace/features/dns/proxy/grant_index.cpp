@@ -56,7 +56,7 @@ Result<bool> GrantIndex::record(Host &host, const Grants::Answered &answered, st
 			  .ttl_end_s = now_s + answered.ttl_s,
 			  .until_s = now_s + std::max(answered.ttl_s, Grants::ttl_floor_s) + options_.idle_s,
 			  .used_s = now_s};
-	eviction_.make_room(host, answered.addresses, false, now_s);
+	eviction_.make_room(host, answered.addresses, now_s);
 	for (const Address &address : answered.addresses) {
 		entry.address = address;
 		auto merged = table_.merge(host, entry, true);
@@ -81,7 +81,7 @@ bool GrantIndex::adopt(const Grant &grant, std::int64_t now_s)
 	const std::int64_t answered_s = std::min(grant.answered_s, now_s);
 	const std::int64_t until_s = std::min(grant.until_s, now_s + ttl_limit_s + options_.idle_s);
 	if (grant.target.empty()) {
-		eviction_.make_room(*host, {&grant.address, 1}, true, now_s);
+		eviction_.make_room(*host, {&grant.address, 1}, now_s);
 		(void)table_.merge(*host,
 				   {grant.address, grant.is_in_use, 0, answered_s,
 				    std::min(grant.ttl_end_s, now_s + ttl_limit_s), until_s,
