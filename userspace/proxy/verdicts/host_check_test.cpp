@@ -84,7 +84,7 @@ std::string with_denied_request(std::string stream, std::mt19937 &random)
 	case 3:
 		return stream + with_body(method, "GET / HTTP/1.1\r\nHost: bad.test") + "\r\n" + stream;
 	default:
-		return stream + with_body(method, "GET /?") + with_body("PUT", request("bad.test"));
+		return stream + with_body(method, "GET /a") + with_body("PUT", request("bad.test"));
 	}
 }
 
