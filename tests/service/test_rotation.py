@@ -52,10 +52,15 @@ class Rotation(ServiceTest):
         ask_udp(self.datagrams, (FAR, LINES), "hello")
 
     def rotate_and_check(self):
-        addresses = rotate(self.client, self.upstream, NAME)
-        granted = {each["address"] for each in self.appliance.ctl("dns", "grants", NAME)}
-        self.assertEqual(self.used - granted, set())
-        self.assertEqual((addresses[0] in granted, addresses[-1] in granted), (False, True))
+        """Evictions pause after a slow one, so the number of answers until the next varies."""
+        first = rotate(self.client, self.upstream, NAME, 1100)[0]
+
+        def has_evicted_first():
+            last = rotate(self.client, self.upstream, NAME, 500)[-1]
+            granted = {each["address"] for each in self.appliance.ctl("dns", "grants", NAME)}
+            self.assertEqual({last, *self.used} - granted, set())
+            return first not in granted
+        eventually(has_evicted_first, "an unused address is evicted")
         self.use_all()
 
     def test_connections_outlive_the_rotation_and_a_policy_change(self):

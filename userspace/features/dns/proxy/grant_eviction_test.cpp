@@ -87,7 +87,8 @@ TEST_CASE("random connections keep their grants through rotation, sweeps and pol
 		for (int step = 0; step < 40; step++) {
 			REQUIRE((world.connect() && world.rotate(random() % 700)));
 			if (random() % 3 == 0)
-				world.flows.erase(world.flows.begin() + random() % std::ssize(world.flows));
+				world.flows.erase(world.flows.begin() +
+						  static_cast<std::ptrdiff_t>(random() % world.flows.size()));
 			world.wait(std::chrono::seconds(random() % 3));
 			if (random() % 10 == 0)
 				world.sweep();
