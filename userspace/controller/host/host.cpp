@@ -28,6 +28,11 @@ constexpr const char *hurried_grace_periods = "/sys/kernel/rcu_expedited";
 constexpr const char *routing_upgrade_key = "upgrade:routing";
 constexpr std::string_view nic_key_prefix = "nic:"; // then the interface, a colon and the setting
 
+std::string own_port_range()
+{
+	return text(int{NW_HOST_PORT_FIRST}, ' ', NW_HOST_PORT_FIRST + NW_HOST_PORT_COUNT - 1);
+}
+
 } // namespace
 
 Result<Fd> lock_instance(const std::string &path)
@@ -70,8 +75,7 @@ Result<> change_settings(HostBefore &before)
 			     disabled.error().what));
 	if (*disabled)
 		log::info("set net.ipv4.ip_forward to 0: packets are forwarded by XDP, never by the kernel");
-	const std::string range =
-		text(int{NW_HOST_PORT_FIRST}, ' ', NW_HOST_PORT_FIRST + NW_HOST_PORT_COUNT - 1);
+	const std::string range = own_port_range();
 	// A later step reports missing privileges.
 	if (const auto changed = before.change(own_ports, range);
 	    !changed && changed.error().kind != ErrorKind::forbidden)
@@ -112,7 +116,9 @@ Result<> change_port_settings(HostBefore &before, const std::string &interface)
 // A change of ip_forward also changes accept_redirects, so the ports come second.
 void repair_settings(HostBefore &before, const DataplaneConfig &config)
 {
-	(void)change_settings(before);
+	for (const auto &[path, value] : {std::pair{ip_forward, std::string("0")}, {own_ports, own_port_range()}})
+		if (before.change(path, value).value_or(false))
+			log::warning(text("another program had changed ", path, ": it is ", value, " again"));
 	for (const dataplane::PortSpec &port : config.ports) {
 		(void)change_port_settings(before, port.interface);
 		(void)ignore_client_routers(before, port);
