@@ -59,6 +59,9 @@ public:
 	[[nodiscard]] std::optional<Membership>
 	membership(model::GroupNumber group, std::string_view name,
 		   std::span<const std::string_view> targets = {}) const;
+	// Whether the verdict on a TCP connection to this name and port can differ between its addresses.
+	[[nodiscard]] bool needs_address(const Address &client, std::string_view name,
+					 std::uint16_t port) const;
 	// Whether the name is the root, or lies above an entry of an allow rule.
 	[[nodiscard]] bool is_parent_zone(std::string_view name) const;
 

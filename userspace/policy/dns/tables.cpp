@@ -117,9 +117,12 @@ NameRules::Tables::Tables(const model::Policy &policy, const Clients &clients)
       is_audited(policy.default_mode == model::Mode::audit)
 {
 	groups.reserve(policy.source_groups.size());
+	const bool has_address_rules = policy::has_rule(policy, selects_addresses);
 	for (const model::SourceGroup &written : policy.source_groups) {
-		const NameGroup &group = groups.emplace_back(
+		NameGroup &group = groups.emplace_back(
 			name_group_of(written, model::group_number_at(groups.size()), has_packet_order));
+		if (has_address_rules)
+			group.address_uses = address_uses_of(written);
 		by_id.emplace(group.id, group.number);
 		if (!group.by_pattern.empty())
 			with_patterns.push_back(group.number);

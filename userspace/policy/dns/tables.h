@@ -1,6 +1,7 @@
 // Holds the part of a policy that matters to DNS queries.
 #pragma once
 
+#include "policy/dns/address_use.h"
 #include "policy/dns/rules.h"
 #include "policy/dns/source_index.h"
 #include "policy/regex/regex.h"
@@ -35,10 +36,12 @@ struct NameGroup {
 	policy::NamePatterns patterns{{}};
 	std::vector<std::uint32_t> by_pattern = {}, by_set = {}, by_index = {}; // positions in `rules`
 	bool allows_by_name = false, takes_any_resolver = false;
+	bool allows_by_feed_name = false; // A rule allows hostnames that only a feed supplies.
 	std::uint32_t rank = 0;
 	// The first rule that allows some traffic to any destination, and the rule or default that matches
 	// all remaining packets.
 	Indirect<NameRule> open = {}, last = {};
+	std::vector<AddressUse> address_uses = {}; // empty if no rule of the policy selects addresses
 
 	// The rules that cover a name, in the order of evaluation. `found` comes from the index of hosts.
 	[[nodiscard]] std::vector<const NameRule *> matches(std::string_view name,
