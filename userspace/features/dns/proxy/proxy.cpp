@@ -8,6 +8,7 @@
 #include "features/dns/proxy/alias_chaser.h"
 #include "features/dns/proxy/cache.h"
 #include "features/dns/proxy/forwarder.h"
+#include "features/dns/proxy/optional_lookups.h"
 #include "features/dns/proxy/rate_limit.h"
 #include "features/dns/proxy/recent_rules.h"
 
@@ -59,12 +60,14 @@ public:
 	explicit Core(Dependencies given);
 	bool receive(const Client &client, std::string_view message);
 	void probe(const Address &client, const Question &question, Client::Role role,
-		   std::function<void(Probe)> on_result);
+		   std::function<void(Probe)> on_result, std::uint16_t parent_port = 0);
 	void refresh(const Question &question);
+	void tick();
 	[[nodiscard]] Counts counts() const;
 
 	const Dependencies deps;
 	Forwarder forwarder;
+	OptionalLookups optional_lookups{deps.settings};
 
 private:
 	struct Case : Admission::Decision { // a query that is being answered
@@ -95,6 +98,7 @@ private:
 	Admission admission_{deps.grants};
 	AliasChaser chaser_{deps.settings, forwarder};
 	std::map<std::uint64_t, std::function<void(Probe)>> probes_; // by Client::source_id
+	std::uint64_t last_probe_id_ = 0;
 	Cache cache_;
 	RecentRules recent_rules_;
 	RateLimit rate_;
@@ -106,6 +110,7 @@ private:
 Proxy::Core::Core(Dependencies given)
     : deps(given), forwarder({deps.settings, deps.wire, std::bind_front(&Core::filter_for, this),
 			      [this](Forwarder::Outcome outcome) {
+				      optional_lookups.note(outcome, deps.wire.now());
 				      if (auto complete = chaser_.complete(std::move(outcome)))
 					      conclude(std::move(*complete));
 			      },
@@ -151,12 +156,10 @@ bool Proxy::Core::receive(const Client &client, std::string_view message)
 }
 
 void Proxy::Core::probe(const Address &client, const Question &question, Client::Role role,
-			std::function<void(Probe)> on_result)
+			std::function<void(Probe)> on_result, std::uint16_t parent_port)
 {
 	follow_policy();
-	const Client sender{.endpoint = {client},
-			    .source_id = probes_.empty() ? 0 : probes_.rbegin()->first + 1,
-			    .role = role};
+	const Client sender{.endpoint = {client}, .source_id = ++last_probe_id_, .role = role};
 	probes_[sender.source_id] = std::move(on_result);
 	const Query query = own_query(question.name, question.is_ipv4 ? type::a : type::aaaa);
 	Case asked{{}, sender, query};
@@ -164,6 +167,18 @@ void Proxy::Core::probe(const Address &client, const Question &question, Client:
 		return refuse(asked, Reason::rate_limited, Rcode::servfail,
 			      {{ExtendedError::other, "this client asks too often"}});
 	handle(asked);
+	if (parent_port != 0 && probes_.contains(sender.source_id) &&
+	    optional_lookups.expects_silence(query, deps.wire.now()) &&
+	    !policy_->rules.needs_address(client, query.name, parent_port))
+		optional_lookups.shorten({sender, query}, deps.wire.now());
+}
+
+// A short lookup ends like one that has timed out. Its query stays open, and fills the cache.
+void Proxy::Core::tick()
+{
+	forwarder.tick();
+	while (auto waiter = optional_lookups.take_due(deps.wire.now()))
+		conclude({waiter->query.key, {*waiter}, std::nullopt, false, {}});
 }
 
 void Proxy::Core::end_probe(const Case &asked, Reason reason, const Answer &answer)
@@ -349,6 +364,8 @@ void Proxy::Core::conclude(Forwarder::Outcome outcome)
 						 answer.aliases);
 			continue;
 		}
+		if (client.role == Client::Role::lookup && !probes_.contains(client.source_id))
+			continue; // A short lookup gets here twice.
 		Case asked{{}, client, query};
 		if (verdict && generation == policy_->generation)
 			asked.verdict = *verdict;
@@ -537,9 +554,10 @@ void Proxy::probe(const Address &client, const Question &question, std::function
 	core_->probe(client, question, Client::Role::probe, std::move(on_result));
 }
 
-void Proxy::resolve(const Address &client, const Question &question, std::function<void(Probe)> on_result)
+void Proxy::resolve(const Address &client, const Question &question, std::function<void(Probe)> on_result,
+		    std::uint16_t parent_port)
 {
-	core_->probe(client, question, Client::Role::lookup, std::move(on_result));
+	core_->probe(client, question, Client::Role::lookup, std::move(on_result), parent_port);
 }
 
 void Proxy::refresh(const Question &question)
@@ -554,12 +572,12 @@ void Proxy::on_broken(ChannelId channel)
 
 void Proxy::tick()
 {
-	core_->forwarder.tick();
+	core_->tick();
 }
 
 Instant Proxy::deadline() const
 {
-	return core_->forwarder.deadline();
+	return std::min(core_->forwarder.deadline(), core_->optional_lookups.deadline());
 }
 
 bool Proxy::is_idle() const
