@@ -125,7 +125,7 @@ private:
 			},
 			[this] { return generation_.load(); },
 			[this](const proxy::Report &each) { report(each); },
-			[this](const Address &, const std::string &name, const auto &done) {
+			[this](const Address &, const std::string &name, std::uint16_t, const auto &done) {
 				done(resolve(name));
 			},
 			[this] {

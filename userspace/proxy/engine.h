@@ -118,7 +118,10 @@ struct Dependencies {
 	// Gets every denial and audited denial, and each allowed request or relayed connection.
 	std::function<void(const Report &)> report;
 	using Resolved = std::function<void(Resolution)>;
-	std::function<void(const Address &client, const std::string &name, Resolved done)> resolve;
+	// `parent_port` is the server's port if only a rule can need the address, and otherwise 0.
+	std::function<void(const Address &client, const std::string &name, std::uint16_t parent_port,
+			   Resolved done)>
+		resolve;
 	std::function<Instant()> now = std::chrono::steady_clock::now; // for timeouts
 	std::function<std::uint32_t()> sets_version = [] { return 0; };
 	// Returns the IPv4 address from which a client's connections leave; nullopt: that of the Settings.

@@ -80,10 +80,21 @@ Admission Route::start(Authority target, Exchange *exchange)
 	deadline_ = worker_.now() + resolve_timeout;
 	resolved_.reset();
 	worker_.shared.dependencies.resolve(gate_.client(), target_.host,
+					    can_do_without_address(exchange) ? target_.port : 0,
 					    worker_.callback<Resolution>(owner_, [this](Resolution found) {
 						    resolved_ = std::move(found);
 					    }));
 	return pending();
+}
+
+// neuwerkd checks whether a rule needs the address.
+bool Route::can_do_without_address(const Exchange *exchange)
+{
+	const Settings &settings = configuration_.settings();
+	return settings.parent && settings.parent->except_networks.empty() &&
+	       uses_parent(settings, target_.host, model::placeholder_for(gate_.client())) &&
+	       !worker_.has_blocks(gate_.client().is_ipv4()) &&
+	       (exchange || gate_.any_resolver() != inspection::Selection::AnyResolver::needs_lookup);
 }
 
 Admission Route::take_addresses(Exchange *exchange)

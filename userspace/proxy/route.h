@@ -27,6 +27,7 @@ private:
 	// `exchange` is null for redirect().
 	[[nodiscard]] Admission advance(Exchange *exchange);
 	[[nodiscard]] Admission start(Authority target, Exchange *exchange);
+	[[nodiscard]] bool can_do_without_address(const Exchange *exchange);
 	[[nodiscard]] Admission take_addresses(Exchange *exchange);
 	[[nodiscard]] Admission poll_connect(Exchange *exchange);
 	[[nodiscard]] Admission shake_hands(Exchange *exchange);

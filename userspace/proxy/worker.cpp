@@ -111,12 +111,22 @@ void Worker::call_on_silence(Task &task)
 	silent_.emplace_back(now_ + silence_delay, task.weak_from_this());
 }
 
-bool Worker::is_blocked(const Address &address)
+const BlockIndex &Worker::current_blocks()
 {
 	if (const std::uint32_t current = shared.blocks_version();
 	    std::exchange(blocks_version_, current) != current)
 		blocks_ = shared.blocks();
-	return blocks_->covers(address, now_);
+	return *blocks_;
+}
+
+bool Worker::is_blocked(const Address &address)
+{
+	return current_blocks().covers(address, now_);
+}
+
+bool Worker::has_blocks(bool is_ipv4)
+{
+	return current_blocks().covers_any(is_ipv4, now_);
 }
 
 // Tasks are added and erased only by posted functions, so the loops here see no change.

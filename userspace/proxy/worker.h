@@ -98,6 +98,7 @@ public:
 	void remove(Task &task); // It is destroyed after the current call.
 	void call_on_silence(Task &task);
 	[[nodiscard]] bool is_blocked(const Address &address);
+	[[nodiscard]] bool has_blocks(bool is_ipv4);
 
 	// Returns a function for any thread. It calls `handle` on this one and runs the task, if that still
 	// exists.
@@ -133,6 +134,7 @@ public:
 	Counts counts;
 
 private:
+	[[nodiscard]] const BlockIndex &current_blocks();
 	void tick();
 	void sweep();
 

@@ -1,6 +1,7 @@
 // Starts and stops the parts of the DNS component, and carries the grants into each new policy.
 #include "features/dns/dns.h"
 
+#include "path/grant.h"
 #include "controller/sets/addresses/address_sets.h"
 #include "base/text.h"
 #include "controller/component/metrics_page.h"
@@ -115,9 +116,11 @@ Result<> Dns::swap_policy(const PolicySwap &swap, const std::function<Result<>()
 		activate);
 }
 
-void Dns::resolve(const names::Question &question, const Address &client, const DnsServer::Resolved &done)
+void Dns::resolve(const names::Question &question, const Address &client, const DnsServer::Resolved &done,
+		  std::uint16_t parent_port)
 {
-	server_.resolve(question, client, done);
+	const bool may_be_closed = parent_port == NW_PORT_HTTPS && !config_.resolvers.closed_doh.empty();
+	server_.resolve(question, client, done, may_be_closed ? 0 : parent_port);
 }
 
 std::vector<Endpoint> Dns::listeners() const

@@ -126,11 +126,12 @@ void DnsServer::refresh(const std::vector<names::Question> &questions)
 		service_->refresh(questions);
 }
 
-void DnsServer::resolve(const names::Question &question, const Address &client, const Resolved &done)
+void DnsServer::resolve(const names::Question &question, const Address &client, const Resolved &done,
+			std::uint16_t parent_port)
 {
 	const std::lock_guard lock(mutex_);
 	if (service_)
-		service_->resolve(client, question, done);
+		service_->resolve(client, question, done, parent_port);
 	else
 		done(fail(ErrorKind::unavailable, "the DNS proxy is not running; see dns.upstreams"));
 }

@@ -31,7 +31,8 @@ public:
 	void refresh(const std::vector<names::Question> &questions);
 	// `done` runs on the proxy's thread, or at once with an error if the proxy is not running.
 	using Resolved = std::function<void(const Result<names::Probe> &)>;
-	void resolve(const names::Question &question, const Address &client, const Resolved &done);
+	void resolve(const names::Question &question, const Address &client, const Resolved &done,
+		     std::uint16_t parent_port);
 	// These two return nullopt if the proxy is not running.
 	[[nodiscard]] std::optional<std::string> upstream_problems() const;
 	[[nodiscard]] std::optional<names::Probe> probe(const names::Question &question,

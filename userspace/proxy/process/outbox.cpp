@@ -158,14 +158,16 @@ void Outbox::add(v1::Event event)
 	*batch_.add_events() = std::move(event);
 }
 
-void Outbox::resolve(const Address &client, const std::string &name, Dependencies::Resolved done)
+void Outbox::resolve(const Address &client, const std::string &name, std::uint16_t parent_port,
+		     Dependencies::Resolved done)
 {
 	std::unique_lock lock(mutex_);
 	if (queries_.size() >= query_limit_count) {
 		lock.unlock();
 		return done({.problem = "too many names are being resolved"});
 	}
-	queries_.emplace(++last_id_, Query{client, name, std::move(done), clock_.now() + query_timeout});
+	queries_.emplace(++last_id_,
+			 Query{client, name, parent_port, std::move(done), clock_.now() + query_timeout});
 	has_work_.notify_all();
 }
 
@@ -192,6 +194,7 @@ v1::ProxyBatch Outbox::take(Duration wait)
 		query.set_id(each->first);
 		query.set_client(format_address(each->second.client));
 		query.set_name(bounded_text(each->second.name));
+		query.set_parent_port(each->second.parent_port);
 	}
 	return std::exchange(batch_, {});
 }

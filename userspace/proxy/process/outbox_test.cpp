@@ -29,7 +29,7 @@ struct Fixture {
 	}
 	void resolve()
 	{
-		outbox.resolve(connection.packet.source, "a.test",
+		outbox.resolve(connection.packet.source, "a.test", 0,
 			       [this](Resolution result) { results.push_back(std::move(result)); });
 	}
 };
