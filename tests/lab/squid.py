@@ -7,7 +7,7 @@ from pathlib import Path
 
 from lab.appliance import eventually
 
-PORT = 3128
+PORT, DNS_TIMEOUT_S = 3128, 1
 # It needs the file `users`. Like Squid's default configuration, it opens no tunnel to port 80.
 PASSWORD_SETTINGS = """auth_param basic program /usr/lib/squid/basic_ncsa_auth FOLDER/users
     acl known proxy_auth REQUIRED
@@ -30,7 +30,7 @@ def squid(host, settings, files):
             cache_log FOLDER/cache.log
             hosts_file FOLDER/hosts
             dns_nameservers 127.0.0.1
-            dns_timeout 1 second
+            dns_timeout {DNS_TIMEOUT_S} second
             pid_filename none
             pinger_enable off
             visible_hostname squid
