@@ -119,8 +119,12 @@ Result<> Repository::store_version(StoredFeed &feed, Version version, Operations
 	head.updated_ms = is_same ? (*old)->updated_ms : deps_.now_ms();
 	head.source = feed.definition.source();
 	head.severity = feed.definition.severity;
-	status.hold_reason = reason_to_hold(
-		std::exchange(status.has_new_source, false) ? Summary() : status.enforced, version.summary);
+	// A hold keeps the enforced version. Without one, it would leave a block list empty.
+	const bool is_new_source = std::exchange(status.has_new_source, false);
+	status.hold_reason =
+		status.has_entries()
+			? reason_to_hold(is_new_source ? Summary() : status.enforced, version.summary)
+			: "";
 	const bool is_held = !status.hold_reason.empty();
 	status.held = is_held ? version.summary : Summary();
 	if (!is_held) {
@@ -297,7 +301,9 @@ Result<> Repository::refresh(StoredFeed feed, const DownloadOptions &options)
 	auto reused = feed.status.has_new_source ? reuse_preview(feed.definition) : std::nullopt;
 	Download result = reused ? std::move(*reused)
 				 : download(feed.definition,
-					    is_intact ? feed.status.validators : Validators(), options);
+					    is_intact && feed.status.has_entries() ? feed.status.validators
+										   : Validators(),
+					    options);
 	if (options.is_cancelled && options.is_cancelled())
 		return {};
 	return finish(feed, std::move(result));

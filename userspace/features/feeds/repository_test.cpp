@@ -12,6 +12,7 @@ namespace neuwerk::feeds {
 namespace {
 
 constexpr std::int64_t start_ms = 1'800'000'000'000, minute_ms = 60'000;
+constexpr const char *unreadable_lines = "a b\nc d\ne f\ng h\ni j\n";
 
 std::string hosts_up_to(int count)
 {
@@ -112,19 +113,48 @@ TEST_CASE_FIXTURE(Publisher, "one changed entry writes one part, and old parts a
 	CHECK(records().empty());
 }
 
-TEST_CASE_FIXTURE(Publisher, "a list that loses many lines is held, until that share is approved")
+TEST_CASE_FIXTURE(Publisher, "a first version is enforced with a warning, however many lines it loses")
 {
-	const std::string unread = "a b\nc d\ne f\ng h\ni j\n";
 	add();
-	CHECK(reply({200, hosts_up_to(5) + unread})
+	reply({503});
+	const Status status = reply({200, hosts_up_to(5) + unreadable_lines});
+	CHECK(status.hold_reason.empty());
+	CHECK(enforced_count() == 5);
+	CHECK(status.enforced.warnings.back().starts_with(
+		"only a part of the list is usable: 5 of its 10 items are skipped, the first at position 6"));
+	CHECK(reply({200, hosts_up_to(6) + unreadable_lines}).hold_reason.empty());
+	CHECK(enforced_count() == 6);
+}
+
+TEST_CASE_FIXTURE(Publisher, "an update that loses many lines is held, until that share is approved")
+{
+	add();
+	reply({200, hosts_up_to(7)});
+	SUBCASE("from the same source") {}
+	SUBCASE("from another source")
+	{
+		add("https://other.example/list");
+	}
+	CHECK(reply({200, hosts_up_to(5) + unreadable_lines})
 		      .hold_reason.starts_with(
 			      "5 of its 10 items are skipped, the first at position 6: 'a b'"));
-	CHECK(enforced_count() == 0);
-	REQUIRE(repository.approve("list", "", "test"));
-	CHECK(reply({200, hosts_up_to(6) + unread}).hold_reason.empty());
-	CHECK(reply({200, hosts_up_to(7)}).hold_reason.empty());
-	CHECK_FALSE(reply({200, hosts_up_to(8) + unread}).hold_reason.empty());
 	CHECK(enforced_count() == 7);
+	REQUIRE(repository.approve("list", "", "test"));
+	CHECK(reply({200, hosts_up_to(6) + unreadable_lines}).hold_reason.empty());
+	CHECK(enforced_count() == 6);
+}
+
+TEST_CASE_FIXTURE(Publisher, "a first version that an earlier release has held is downloaded again in full")
+{
+	add();
+	const Status held{.validators = {"tag", ""}, .hold_reason = "5 of its 10 items are skipped"};
+	REQUIRE(store->write({{state::put(text(records::key::feed_statuses, "list"), held.json())}, "test"}));
+	const auto serve = [](const api::OutboundRequest &request) {
+		return request.headers.empty() ? api::OutboundResponse{200, hosts_up_to(5) + unreadable_lines}
+					       : api::OutboundResponse{304};
+	};
+	REQUIRE(repository.refresh(repository.get("list").value(), {.fetch = serve}));
+	CHECK(enforced_count() == 5);
 }
 
 // OpenCTI-Platform/opencti#5681, OpenCTI-Platform/connectors#7604

@@ -212,6 +212,17 @@ double skipped_share_of(const Summary &summary)
 	return static_cast<double>(summary.skipped.count) / static_cast<double>(item_count_of(summary));
 }
 
+// Returns the empty string unless `next` skips many more items than `before`.
+std::string skipped_items(const Summary &before, const Summary &next)
+{
+	if (next.skipped.count <= small_loss_count ||
+	    skipped_share_of(next) <= skipped_share_of(before) + small_skipped_share)
+		return {};
+	const auto &[position, what] = next.skipped.examples.front();
+	return text(next.skipped.count, " of its ", item_count_of(next),
+		    " items are skipped, the first at position ", position, ": ", what);
+}
+
 } // namespace
 
 json::object json_of(const Summary &summary)
@@ -272,6 +283,8 @@ Result<Version> read_version(std::vector<std::string> pages, const Definition &f
 			text(builder.summary.alert_only_count,
 			     " entries are the hosts of URLs, which may serve others too: rules match them "
 			     "only with use_url_hosts"));
+	if (const std::string skipped = skipped_items({}, builder.summary); !skipped.empty())
+		builder.summary.warnings.push_back("only a part of the list is usable: " + skipped);
 	Version version{{}, builder.ports_head(), builder.summary};
 	for (std::size_t bucket = 0; bucket < sets::bucket_count; bucket++) {
 		const std::string unsorted = std::move(builder.buckets.at(bucket));
@@ -288,11 +301,8 @@ std::string reason_to_hold(const Summary &before, const Summary &next)
 {
 	const std::size_t had = before.network_count + before.name_count,
 			  has = next.network_count + next.name_count;
-	if (next.skipped.count > small_loss_count &&
-	    skipped_share_of(next) > skipped_share_of(before) + small_skipped_share)
-		return text(next.skipped.count, " of its ", item_count_of(next),
-			    " items are skipped, the first at position ",
-			    next.skipped.examples.front().position, ": ", next.skipped.examples.front().what);
+	if (std::string skipped = skipped_items(before, next); !skipped.empty())
+		return skipped;
 	if (had == 0)
 		return {};
 	if (2 * has < had && had - has > small_loss_count)
