@@ -82,7 +82,10 @@ void Feeds::open()
 						 policy::source_feed_limit_count, " networks"));
 			return sets_.feeds()->check_size(feed, size.network_count, size.name_count);
 		},
-		[this](const std::string &feed) { return loader_ ? loader_->load(feed) : Result<>(); }});
+		[this](const std::string &feed) {
+			read_records(); // A policy that is written next must see a hold.
+			return loader_ ? loader_->load(feed) : Result<>();
+		}});
 	if (context_.config.subscription)
 		return;
 	scheduler_.emplace(*repository_, cluster_.node_id(), [this] { return download_options(); });
@@ -116,20 +119,30 @@ void Feeds::load()
 		sets_.mark_complete(sets::ListKind::feed);
 }
 
+void Feeds::read_records()
+{
+	const std::scoped_lock reading(read_mutex_);
+	auto all = repository_.value().list();
+	if (!all) {
+		has_changes_ = true;
+		return;
+	}
+	sets::FeedRecords records;
+	for (const auto &[definition, status, revision] : *all)
+		records[definition.name] = {!status.hold_reason.empty(), !definition.severity.empty()};
+	sets_.set_feed_records(std::move(records));
+	const std::scoped_lock lock(mutex_);
+	recent_ = std::make_shared<const std::vector<feeds::StoredFeed>>(std::move(*all));
+}
+
 void Feeds::tick()
 {
 	is_woken_ = false;
 	if (!loader_ || !scheduler_ || !repository_)
 		return;
 	load();
-	if (has_changes_.exchange(false)) {
-		auto all = repository_->list();
-		const std::scoped_lock lock(mutex_);
-		if (all)
-			recent_ = std::make_shared<const std::vector<feeds::StoredFeed>>(std::move(*all));
-		else
-			has_changes_ = true;
-	}
+	if (has_changes_.exchange(false))
+		read_records();
 	if (!cluster_.cluster() || cluster_.cluster()->raft_view().leads)
 		scheduler_->start_due(*recent(), context_.now_ms(), cluster_.store().is_intercepted());
 }

@@ -42,6 +42,7 @@ public:
 private:
 	void open();
 	void load();
+	void read_records();
 	void tick();
 	void wake();
 	[[nodiscard]] bool is_policy_provisional() const;
@@ -58,6 +59,7 @@ private:
 	std::optional<feeds::Repository> repository_;
 	std::optional<feeds::Scheduler> scheduler_;
 	std::vector<std::shared_ptr<state::Store::Watch>> watches_;
+	std::mutex read_mutex_; // keeps an older reading from replacing a newer one
 	mutable std::mutex mutex_;
 	std::shared_ptr<const std::vector<feeds::StoredFeed>> recent_ =
 		std::make_shared<const std::vector<feeds::StoredFeed>>();

@@ -10,26 +10,13 @@ namespace neuwerk::daemon {
 namespace {
 
 using sets::ListKind;
+using sets::warning_limit_count;
 
 constexpr Duration stop_poll_period = std::chrono::milliseconds(50);
-constexpr std::size_t warning_limit_count = 20;
 
 sets::SetWriter writer_for(std::string prefix, AddressSets &sets, const Clock &clock)
 {
 	return {std::move(prefix), std::bind_front(&AddressSets::change_shared, &sets), clock};
-}
-
-std::vector<std::string> empty_feeds(const model::Policy &policy, const sets::EnforcedFeeds &enforced)
-{
-	std::vector<std::string> warnings;
-	for (const model::NamedSet &set : policy.sets)
-		for (const std::string &feed : set.feeds)
-			if (warnings.size() < warning_limit_count &&
-			    (!enforced.states.contains(feed) || enforced.states.at(feed)->head.version == 0))
-				warnings.push_back(text(
-					"set '", set.id, "': feed '", feed,
-					"' has no entries yet, so it allows nothing and blocks nothing"));
-	return warnings;
 }
 
 } // namespace
@@ -135,6 +122,12 @@ sets::Lists NamedSets::lists(ListKind kind) const
 	return lists_.of(kind);
 }
 
+void NamedSets::set_feed_records(sets::FeedRecords records)
+{
+	const std::scoped_lock lock(mutex_);
+	feed_records_ = std::move(records);
+}
+
 void NamedSets::mark_complete(ListKind kind)
 {
 	const std::scoped_lock lock(mutex_);
@@ -169,7 +162,10 @@ std::vector<std::string> NamedSets::prepare(const model::Policy &policy) const
 	    !scopes.empty() && scopes.size() <= sets::scope_limit_count)
 		on_new_scopes_(scopes);
 	const auto enforced = feeds();
-	std::vector<std::string> warnings = empty_feeds(policy, *enforced);
+	std::unique_lock lock(mutex_);
+	const sets::FeedRecords records = feed_records_;
+	lock.unlock();
+	std::vector<std::string> warnings = sets::feed_warnings(policy, *enforced, records);
 	for (const model::SourceGroup &group : policy.source_groups)
 		for (const model::KubernetesSource &selector : group.sources.kubernetes)
 			if (warnings.size() < warning_limit_count && selectors_.member_count(selector) == 0)
@@ -311,7 +307,8 @@ void NamedSets::add_checks(Checks &checks) const
 		if (!fault->empty())
 			check.detail += text(check.detail.empty() ? "" : "; ", *fault);
 	for (const std::string &warning :
-	     active_ ? empty_feeds(active_->written, *enforced) : std::vector<std::string>())
+	     active_ ? sets::feed_warnings(active_->written, *enforced, feed_records_)
+		     : std::vector<std::string>())
 		check.detail += text(check.detail.empty() ? "" : "; ", warning);
 	check.is_warning = !check.detail.empty();
 	if (is_dynamic && context_.config.subscription && complete_.size() < sets::list_kinds.size() &&

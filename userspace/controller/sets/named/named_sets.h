@@ -7,7 +7,7 @@
 
 #include "base/loop_thread.h"
 #include "controller/component/context.h"
-#include "controller/sets/named/feed_sets.h"
+#include "controller/sets/named/feed_warnings.h"
 #include "controller/sets/named/list_cache.h"
 #include "controller/sets/named/list_wait.h"
 #include "controller/sets/named/selector_sets.h"
@@ -37,6 +37,7 @@ public:
 	// If they cannot be, it returns the error and tries again later. Scopes follow within milliseconds.
 	[[nodiscard]] Result<> put(sets::ListKind kind, const sets::Lists &changes);
 	[[nodiscard]] sets::Lists lists(sets::ListKind kind) const;
+	void set_feed_records(sets::FeedRecords records); // for warnings
 	// A control plane offers its lists to data planes only after their producer has called this.
 	void mark_complete(sets::ListKind kind);
 	[[nodiscard]] bool is_complete(sets::ListKind kind) const;
@@ -92,6 +93,7 @@ private:
 	std::condition_variable_any changed_;
 	sets::CachedLists lists_;
 	std::set<sets::ListKind> complete_;
+	sets::FeedRecords feed_records_;
 	sets::ListWait list_wait_;
 	std::shared_ptr<const policy::Resolved> active_;
 	bool has_policy_ = false;
