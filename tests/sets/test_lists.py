@@ -52,16 +52,44 @@ class Lists(SetsTest):
                                for each in self.appliance.ctl("policy", "suggest")["skipped"]), "the threat is named")
         self.assertNotIn(ATTACKER, self.appliance.ctl_run("policy", "suggest", "--document").stdout)
 
-    def test_a_list_of_whole_domains_is_held_until_its_lost_lines_are_approved(self):
-        content = "*.ads.example\ntrack.example\nmore.example\n" + "no entry\n" * 5
-        self.assert_fails("5 of its 8 items are skipped", "feed", "add", "ads", "--include-subdomains", "--file", "-", input=content)
-        self.appliance.apply(following("ads", "deny"))
-        self.assertEqual(self.appliance.ctl("feed", "show", "ads")["state"], "held")
-        self.assertTrue(self.appliance.ctl("feed", "approve", "ads")["include_subdomains"])
+    def warnings(self, policy):
+        """Returns what `apply` and `status` print."""
+        applied = self.appliance.ctl_run("policy", "apply", "-", input=json.dumps(policy), check=True)
+        return applied.stdout + applied.stderr, self.appliance.ctl_run("status").stdout
+
+    def test_the_usable_part_of_a_first_version_is_enforced_and_a_held_update_is_named(self):
+        """lynxthecat/adblock-lean#87: one rejected list left a router without any blocking."""
+        content = "*.ads.example\ntrack.example\n||more.example^\n" + "no entry\n" * 5
+        added = self.appliance.ctl_run("feed", "add", "ads", "--include-subdomains", "--file", "-", input=content, check=True)
+        self.assertIn("only a part of the list is usable: 5 of its 8 items are skipped", added.stderr)
+        for printed in self.warnings(following("ads", "deny")):
+            self.assertNotIn("a deny depends", printed)
+        self.assert_fails("50 of its 53 items are skipped", "feed", "refresh", "ads", "--file", "-", input=content + "no entry\n" * 45)
+        for printed in self.warnings(following("ads", "deny")):
+            self.assertIn("a deny depends on feed 'ads' (rule 'clients/listed'), which is out of date", printed)
         self.assert_open(self.learn("www.example"))
         for name in ("ads.example", "eu.track.example"):
             self.upstream.add(name)
             self.assertEqual(self.resolve(name).rcode, NXDOMAIN)
+        self.assertTrue(self.appliance.ctl("feed", "approve", "ads")["include_subdomains"])
+        self.assertNotIn("a deny depends", self.appliance.ctl_run("status").stdout)
+
+    def test_a_deny_by_a_threat_feed_that_was_never_read_is_named(self):
+        upload(self.appliance, "working", ATTACKER, "--threat", "high")
+        self.appliance.ctl_run("feed", "add", "gone", "--url", "http://127.0.0.1:9/list", "--threat", "high")
+        for printed in self.warnings(with_sets([], threat_action="deny")):
+            self.assertIn("a deny depends on feed 'gone' (threat_action of group 'clients'), which has no entry", printed)
+            self.assertNotIn("'working'", printed)
+
+    def test_status_names_a_group_whose_feed_no_longer_limits_its_names(self):
+        upload(self.appliance, "named", "files.example\n")
+        self.upstream.add("unlisted.example")
+        rules = [rule("named", "allow", dst_sets=["named"]), rule("web", "allow", proto="tcp", dst_ports=[443])]
+        every_name = rule("names", "allow", hosts=["*"], proto="tcp", dst_ports=[443])
+        for entries, more, resolves, warns in (([], [], True, True), (["files.example"], [], False, False), ([], [every_name], True, False)):
+            _, status = self.warnings(with_sets([{"id": "named", "feeds": ["named"], "entries": entries}], *rules, *more))
+            self.assertEqual((self.resolve("unlisted.example").rcode != NXDOMAIN, "clients of group 'clients' resolve unlisted names" in status),
+                             (resolves, warns))
 
     def test_diff_names_a_changed_set_and_http_rule(self):
         for name in ("one", "two"):

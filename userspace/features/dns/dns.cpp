@@ -156,8 +156,8 @@ void Dns::add_routes(std::vector<api::Route> &routes, api::Services &)
 void Dns::add_checks(Checks &checks) const
 {
 	Check check{"dns_allowlist", true, "no DNS proxy: dns.upstreams is not set"};
+	const auto active = active_rules();
 	if (!is_on()) {
-		const auto active = grants_ ? grants_->policy() : nullptr;
 		check.is_warning = active && !context_.config.dataplane.ports.empty() &&
 				   active->rules.has_hostname_rules();
 		if (check.is_warning)
@@ -171,6 +171,12 @@ void Dns::add_checks(Checks &checks) const
 	} else {
 		check.ok = false;
 		check.detail = listeners.error().what;
+	}
+	// A node without ports speaks for its data planes.
+	if (const std::string opened = active ? active->rules.opened_groups_warning() : "";
+	    check.ok && !opened.empty() && (is_on() || context_.config.dataplane.ports.empty())) {
+		check.is_warning = true;
+		check.detail += "; " + opened;
 	}
 	set_check(checks, std::move(check));
 }

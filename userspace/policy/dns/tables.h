@@ -7,6 +7,7 @@
 #include "policy/regex/regex.h"
 
 #include <map>
+#include <set>
 
 namespace neuwerk::inspection {
 class Rules;
@@ -56,9 +57,10 @@ struct NameRules::Tables {
 	// The rule of a value in the index of hosts; null if no packet reaches it.
 	[[nodiscard]] const NameRule *rule_of(std::uint32_t value) const;
 	[[nodiscard]] model::GroupNumber first_group(const Network &clients) const;
-	// The verdict for a name that no rule decides. `ranks` come from `deciding`.
-	[[nodiscard]] NameVerdict fallback(const Network &clients,
-					   std::span<const std::uint32_t> ranks) const;
+	// The verdict for a name that no rule decides. `ranks` come from `deciding`. With `counts_feeds`,
+	// it is the verdict of the releases up to 40464886.
+	[[nodiscard]] NameVerdict fallback(const Network &clients, std::span<const std::uint32_t> ranks,
+					   bool counts_feeds = false) const;
 	[[nodiscard]] const NameGroup &ranked(std::uint32_t rank) const
 	{
 		return groups[order[rank]];
@@ -75,12 +77,14 @@ struct NameRules::Tables {
 	std::vector<model::SourceAlias> aliases;
 	sets::SetTables sets;
 	std::vector<Network> open_networks; // whose clients resolve names that no rule mentions
+	std::set<model::GroupNumber> opened_groups;
 	std::shared_ptr<const inspection::Rules> tls_rules; // null if the policy has none
 	bool has_packet_order, allows_by_default, is_audited;
 	bool has_names = false, has_audit_rules = false, has_denials = false;
 
 private:
 	void index_sources();
+	void find_opened_groups();
 	void index_parents(const model::Policy &policy);
 };
 
