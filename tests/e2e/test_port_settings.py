@@ -68,7 +68,10 @@ class PortSettings(unittest.TestCase):
             ip -n $internet address add 203.0.113.10/24 dev eth0; ip -n $internet link set eth0 up
             ip -n $gate address add 203.0.113.1/24 dev outside; ip -n $gate route add default via 203.0.113.10""")
         before = [self.settings(name) for name in appliance.interfaces]
-        self.serve()
+        self.assertRaisesRegex(AssertionError, "asks for native mode, but has .*generic", appliance.start)
+        appliance.falls_back = True
+        appliance.apply(ALLOW_ALL)
+        appliance.warm_up()
         self.assertIn("interface outside: changed channels from 65 65 0 to 16 65 0", appliance.log())
         self.assertRegex(appliance.ctl("status")["mode_reason"], "^outside failed in native mode: cannot attach XDP")
         self.assertEqual(appliance.modes(), {"inside": "generic", "outside": "generic"})

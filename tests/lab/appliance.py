@@ -35,7 +35,7 @@ START_PATIENCE_S = 30
 POLL_PAUSE_MIN_S, POLL_BACKOFF_MAX_S, POLL_ATTEMPTS_MIN = 0.02, 0.2, 80
 
 ALLOW_ALL = {"default_policy": "allow", "source_groups": []}
-MODE = {"mode": os.environ["NW_PORT_MODE"]} if "NW_PORT_MODE" in os.environ else {}  # the shard `generic` sets it
+MODE = {"mode": os.environ["NW_PORT_MODE"]} if "NW_PORT_MODE" in os.environ else {}  # The shards `generic` set it.
 PORTS = {
     "two-arm": [{"interface": "inside", "side": "inside", **MODE}, {"interface": "outside", "side": "outside", **MODE}],
     "one-arm": [{"interface": "data", "side": "both", **MODE}],
@@ -73,6 +73,12 @@ def policy_of(*rules, default="deny"):
 
 def rule(name, action, **match):
     return {"id": name, "action": action, "match": match}
+
+
+def requested_mode(ports):
+    """Returns None if there is no port, or if `auto` leaves the choice to neuwerkd."""
+    modes = {port.get("mode", "native") for port in ports}
+    return "generic" if "generic" in modes else "native" if modes == {"native"} else None
 
 
 def shell(script):
@@ -113,6 +119,9 @@ class Process:
 
 
 class Appliance:
+    falls_back = False  # A test sets it if its ports ask for native mode and cannot have it.
+    _expected_mode = None
+
     def __init__(self, name, form="two-arm", policy=None, start=True, **dataplane):
         self.form = form
         self.prefix = f"nw-e2e-{name}"
@@ -183,6 +192,7 @@ class Appliance:
 
     def launch(self):
         """Starts neuwerkd, without waiting for it."""
+        self._expected_mode = "generic" if self.falls_back else requested_mode(self._ports())
         self.daemon = Process(self.gate, [BINARIES / "neuwerkd", "--config", self.write_config()], self.log_file)
 
     def lacks_at_most_a_policy(self):
@@ -201,7 +211,19 @@ class Appliance:
             eventually(lambda: not self.daemon.is_running() or self.lacks_at_most_a_policy(), "ready", START_PATIENCE_S)
             if not self.daemon.is_running():
                 raise AssertionError("neuwerkd ended")
-        return time.monotonic() - begin
+            took_s = time.monotonic() - begin
+            self.check_mode()
+        return took_s
+
+    def _ports(self):
+        return (self.config.get("dataplane") or {}).get("ports") or []
+
+    def check_mode(self):
+        """Fails if a data port is attached in another mode than the one that neuwerkd was launched with."""
+        if self._expected_mode and self.daemon and self.daemon.is_running():
+            names = {port["interface"] for port in self._ports()}
+            if wrong := {name: mode for name, mode in self.modes().items() if name in names and set(mode.split()) != {self._expected_mode}}:
+                raise AssertionError(f"the test asks for {self._expected_mode} mode, but has {wrong}")
 
     def stop(self):
         return self.daemon.stop()
@@ -329,6 +351,8 @@ class LiveTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.appliance = cls.enterClassContext(cls.make())
+        if isinstance(cls.appliance, Appliance):  # A port that appears later can change the mode of all.
+            cls.addClassCleanup(cls.appliance.check_mode)
 
     def tearDown(self):
         result = self._outcome.result

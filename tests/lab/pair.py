@@ -117,6 +117,8 @@ class Pair(contextlib.ExitStack):
         if policy:
             self.first.apply(policy)
         self.await_healthy()
+        for node in self.nodes:
+            node.check_mode()
 
     def connect(self, node: Gateway, is_connected: bool) -> None:
         """The switches start or stop forwarding for the node. Its carrier stays."""

@@ -30,6 +30,7 @@ class ManyPorts(LiveTest):
         cls.addClassCleanup(upstream.close)
         upstream.add(NAME, FAR)
         cls.addClassCleanup(TcpServer(site.internet, LINES, answer_lines).close)
+        site.falls_back = True
         site.config["dns"] = {"upstreams": [FAR]}
         measured(f"64 ports are ready after {site.start():.1f} s")
         site.apply(document(rule("web", "allow", hosts=[NAME], dst_ports=[LINES]), rule("udp", "allow", proto="udp", dst_ports=[9])))
