@@ -4,7 +4,7 @@ import json
 import socket
 from collections.abc import Iterator
 
-from lab.appliance import BINARIES, Appliance, LiveTest, Process, eventually, main
+from lab.appliance import BINARIES, PORTS, Appliance, LiveTest, Process, eventually, main
 from lab.hosts import APPLIANCE, FAR, Host
 from lab.ipv6 import CLIENT, FAR as FAR6, INSIDE, OUTSIDE, ROUTER, ip
 
@@ -182,7 +182,7 @@ class DualStack(RoutesTest):
     def test_7_a_port_that_becomes_an_outside_port_accepts_redirects_again(self) -> None:
         self.assertEqual(self.settings(SETTINGS[1:3]), ["0", "0"])
         self.appliance.stop()
-        self.appliance.config["dataplane"]["ports"] = [{"interface": "inside", "side": "outside"}, {"interface": "outside", "side": "inside"}]
+        self.appliance.config["dataplane"]["ports"] = [port | {"side": side} for port, side in zip(PORTS["two-arm"], ("outside", "inside"), strict=True)]
         self.appliance.launch()
         eventually(lambda: self.settings(SETTINGS[1:3]) == ["1", "1"], "the settings are restored")
 

@@ -24,6 +24,15 @@ PACKAGING = ("userspace/packaging/", "vm-images/", "scripts/package", "scripts/l
 PARSERS = ("tests/fuzz/", "bpf/path/", *(f"userspace/{module}/" for module in (
     "base", "policy", "dataplane/requests", "features/dns", "proxy/protocols", "store/identity", "cluster",
     "api/http", "api/handling", "controller/config")))
+# These run in native mode in the first tier. The tests of AF_XDP queues and of a dead poller apply only to that mode.
+PACKET_TESTS = {
+    "packets": [*(f"e2e_{name}" for name in ("admission", "blocks", "both_forms", "closing", "explain", "first_burst", "flow_growth",
+                                             "fragments", "gateway", "ipv6", "links", "nat", "path", "routes", "streams")),
+                "topology_second_router"],
+    "names": [*(f"names_{name}" for name in ("bypass", "decisions", "hosts", "lifetime")), "sets_lists", "sets_policy",
+              *(f"service_{name}" for name in ("admission", "any_resolver", "external_address", "guards", "http", "interception",
+                                               "lifecycle", "recovery", "tls_rules", "unrelated_rules"))],
+}
 
 TIDY = Stage("tidy", command("scripts/tidy"), 1)
 SHARDS = [
@@ -50,9 +59,7 @@ SHARDS = [
     Stage("soak-capture", Soak(["capture_packets", "capture_members", "capture_rules"]), 2,
           ("bpf/capture", "userspace/features/capture/", "cli/capture/", "tests/capture/")),
     Stage("soak-cards", Soak(["qemu_cards"], packages="image-test"), 8, ("bpf/", "userspace/dataplane/", "tests/qemu/")),
-    Stage("generic", in_generic_mode("e2e_both_forms", "e2e_closing", "e2e_fragments", "e2e_ipv6", "e2e_path", "e2e_links",
-                                     "service_interception", "service_tls_rules"), 4,
-          ("bpf/", "userspace/dataplane/")),
+    *(Stage(f"generic-{area}", in_generic_mode(*tests), 5, ("bpf/", "userspace/dataplane/")) for area, tests in PACKET_TESTS.items()),
     Stage("mutants-policy", command("tests/properties/run-mutants"), 6, ("userspace/policy/", "tests/properties/")),
     Stage("mutants-nat", command("tests/properties/run-mutants", "--nat"), 6, ("userspace/dataplane/flows/",)),
     *(Stage(f"mutants-raft-{part}", raft_mutants(part, 2), 10, (*RAFT, "tests/simulator/")) for part in (1, 2)),
