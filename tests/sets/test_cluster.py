@@ -38,6 +38,10 @@ def never_reaching(node: Machine, address: str) -> Iterator[None]:
     assert not any(pings.answers.values()), f"{address} has answered"
 
 
+def await_named_deny(node: Machine, cause: str) -> None:
+    eventually(lambda: f"(rule 'inbound/listed'), which {cause}" in (check_of(node, "sets").get("detail") or ""), cause, PATIENCE_S)
+
+
 class Leaderless(unittest.TestCase):
     def test_a_new_member_does_not_enforce_the_policy_without_its_feeds(self) -> None:
         cluster = self.enterContext(Knots("feedjoin", f"{{}}:{PORT}"))
@@ -71,6 +75,8 @@ class Leaderless(unittest.TestCase):
         await_only(third, "192.0.2.2", "192.0.2.1")
         await_forward(third, "192.0.2.1", "192.0.2.2")
         self.assertEqual({address for address, _ in publisher.requests("partners")}, {first.address})
+        publisher.put("partners", "192.0.2.2\n")
+        await_named_deny(third, "is out of date")
 
 
 class Propagation(FleetTest):
@@ -94,6 +100,9 @@ class Propagation(FleetTest):
         self.assertLessEqual(set(downloaders), {each.address for each in members})
         self.assertEqual(len(set(downloaders[-2:])), 1)
 
+        publisher.put("partners", "192.0.2.2\n")
+        await_named_deny(follower, "is out of date")
+
         leader.daemon.kill()
         publisher.put("partners", MANY + "192.0.2.3\n")
         await_only(node, "192.0.2.3", "192.0.2.2")
@@ -112,10 +121,11 @@ class Propagation(FleetTest):
         node = self.fleet.data_plane(control, ports=True).up()
         open_public_networks(node)
         control.ctl_run("feed", "add", "gone", "--url", publisher.put("gone", "192.0.2.1\n", "410"))
-        node.await_version(control.push(following("gone")))
+        node.await_version(control.push(guarding("gone")))
+        await_named_deny(node, "has no entry")
         control.api("PUT", "/api/v1/feeds/slow", {"url": publisher.put("slow", "192.0.2.1\n" * 90, "endless")})
         with never_reaching(node, "192.0.2.1"):
-            node.await_version(control.push(following("slow", "deny")))
+            node.await_version(control.push(following("slow", "deny") | {"inbound": []}))
             await_only(node, "192.0.2.2", "192.0.2.1")
 
     def test_the_control_plane_shows_the_threats_of_its_data_planes(self) -> None:
