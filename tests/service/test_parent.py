@@ -153,7 +153,7 @@ class SilentResolver(ServiceTest):
             self.assertIn("reason: policy", self.curl(f"http://{name}/", "-x", "10.0.0.1:3129", address=None).stdout)
 
     def test_an_intercepted_connection_does_not_wait(self):
-        self.enforce(intercept("read", request={"methods": ["GET"]}))
+        self.appliance.apply(document(intercept("read", request={"methods": ["GET"]})) | {"dns_order": "packet"})
 
         def is_quick():
             begin = time.monotonic()

@@ -118,7 +118,7 @@ TEST_CASE_FIXTURE(Publisher, "a first version is enforced with a warning, howeve
 	add();
 	reply({503});
 	const Status status = reply({200, hosts_up_to(5) + unreadable_lines});
-	CHECK(status.hold_reason.empty());
+	REQUIRE(status.hold_reason.empty());
 	CHECK(enforced_count() == 5);
 	CHECK(status.enforced.warnings.back().starts_with(
 		"only a part of the list is usable: 5 of its 10 items are skipped, the first at position 6"));
