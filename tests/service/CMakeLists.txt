@@ -6,3 +6,4 @@ set(Python3_EXECUTABLE /usr/bin/python3) # It sees Debian's grpcio, websockets a
 nw_live_programs(service)
 nw_timing(service_protocols)
 nw_variant_cases(service_rotation "Slow*")
+nw_variant_cases(service_parent SilentResolver.*)

@@ -1,6 +1,7 @@
 // Starts and stops the parts of the DNS component, and carries the grants into each new policy.
 #include "features/dns/dns.h"
 
+#include "path/grant.h"
 #include "controller/sets/addresses/address_sets.h"
 #include "base/text.h"
 #include "controller/component/metrics_page.h"
@@ -124,9 +125,11 @@ Result<> Dns::swap_policy(const PolicySwap &swap, const std::function<Result<>()
 		activate);
 }
 
-void Dns::resolve(const names::Question &question, const Address &client, const DnsServer::Resolved &done)
+void Dns::resolve(const names::Question &question, const Address &client, const DnsServer::Resolved &done,
+		  std::uint16_t parent_port)
 {
-	server_.resolve(question, client, done);
+	const bool may_be_closed = parent_port == NW_PORT_HTTPS && !config_.resolvers.closed_doh.empty();
+	server_.resolve(question, client, done, may_be_closed ? 0 : parent_port);
 }
 
 std::vector<Endpoint> Dns::listeners() const
@@ -165,8 +168,8 @@ void Dns::add_routes(std::vector<api::Route> &routes, api::Services &)
 void Dns::add_checks(Checks &checks) const
 {
 	Check check{"dns_allowlist", true, "no DNS proxy: dns.upstreams is not set"};
+	const auto active = active_rules();
 	if (!is_on()) {
-		const auto active = grants_ ? grants_->policy() : nullptr;
 		check.is_warning = active && !context_.config.dataplane.ports.empty() &&
 				   active->rules.has_hostname_rules();
 		if (check.is_warning)
@@ -180,6 +183,12 @@ void Dns::add_checks(Checks &checks) const
 	} else {
 		check.ok = false;
 		check.detail = listeners.error().what;
+	}
+	// A node without ports speaks for its data planes.
+	if (const std::string opened = active ? active->rules.opened_groups_warning() : "";
+	    check.ok && !opened.empty() && (is_on() || context_.config.dataplane.ports.empty())) {
+		check.is_warning = true;
+		check.detail += "; " + opened;
 	}
 	set_check(checks, std::move(check));
 }

@@ -59,6 +59,9 @@ public:
 	[[nodiscard]] std::optional<Membership>
 	membership(model::GroupNumber group, std::string_view name,
 		   std::span<const std::string_view> targets = {}) const;
+	// Whether the verdict on a TCP connection to this name and port can differ between its addresses.
+	[[nodiscard]] bool needs_address(const Address &client, std::string_view name,
+					 std::uint16_t port) const;
 	// Whether the name is the root, or lies above an entry of an allow rule.
 	[[nodiscard]] bool is_parent_zone(std::string_view name) const;
 
@@ -77,6 +80,10 @@ public:
 	// A site resolver may have cached the answer for any group, so all that allow the name count then.
 	[[nodiscard]] std::vector<model::GroupNumber> heirs(const NameRules &before, model::GroupNumber group,
 							    std::string_view name) const;
+
+	// Names the groups whose clients resolve every name only because the hostnames of feeds do not count.
+	// Returns an empty text if there is none.
+	[[nodiscard]] std::string opened_groups_warning() const;
 
 	[[nodiscard]] bool has_hostname_rules() const;
 	[[nodiscard]] bool has_packet_order() const;

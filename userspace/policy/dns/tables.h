@@ -1,11 +1,13 @@
 // Holds the part of a policy that matters to DNS queries.
 #pragma once
 
+#include "policy/dns/address_use.h"
 #include "policy/dns/rules.h"
 #include "policy/dns/source_index.h"
 #include "policy/regex/regex.h"
 
 #include <map>
+#include <set>
 
 namespace neuwerk::inspection {
 class Rules;
@@ -35,10 +37,12 @@ struct NameGroup {
 	policy::NamePatterns patterns{{}};
 	std::vector<std::uint32_t> by_pattern = {}, by_set = {}, by_index = {}; // positions in `rules`
 	bool allows_by_name = false, takes_any_resolver = false;
+	bool allows_by_feed_name = false; // A rule allows hostnames that only a feed supplies.
 	std::uint32_t rank = 0;
 	// The first rule that allows some traffic to any destination, and the rule or default that matches
 	// all remaining packets.
 	Indirect<NameRule> open = {}, last = {};
+	std::vector<AddressUse> address_uses = {}; // empty if no rule of the policy selects addresses
 
 	// The rules that cover a name, in the order of evaluation. `found` comes from the index of hosts.
 	[[nodiscard]] std::vector<const NameRule *> matches(std::string_view name,
@@ -53,9 +57,10 @@ struct NameRules::Tables {
 	// The rule of a value in the index of hosts; null if no packet reaches it.
 	[[nodiscard]] const NameRule *rule_of(std::uint32_t value) const;
 	[[nodiscard]] model::GroupNumber first_group(const Network &clients) const;
-	// The verdict for a name that no rule decides. `ranks` come from `deciding`.
-	[[nodiscard]] NameVerdict fallback(const Network &clients,
-					   std::span<const std::uint32_t> ranks) const;
+	// The verdict for a name that no rule decides. `ranks` come from `deciding`. With `counts_feeds`,
+	// it is the verdict of the releases up to 40464886.
+	[[nodiscard]] NameVerdict fallback(const Network &clients, std::span<const std::uint32_t> ranks,
+					   bool counts_feeds = false) const;
 	[[nodiscard]] const NameGroup &ranked(std::uint32_t rank) const
 	{
 		return groups[order[rank]];
@@ -72,12 +77,14 @@ struct NameRules::Tables {
 	std::vector<model::SourceAlias> aliases;
 	sets::SetTables sets;
 	std::vector<Network> open_networks; // whose clients resolve names that no rule mentions
+	std::set<model::GroupNumber> opened_groups;
 	std::shared_ptr<const inspection::Rules> tls_rules; // null if the policy has none
 	bool has_packet_order, allows_by_default, is_audited;
 	bool has_names = false, has_audit_rules = false, has_denials = false;
 
 private:
 	void index_sources();
+	void find_opened_groups();
 	void index_parents(const model::Policy &policy);
 };
 
