@@ -37,6 +37,7 @@ class HostConflicts(ServiceTest):
     def test_a_later_firewall_fails_readiness_once_it_has_cost_a_connection(self):
         run = self.appliance.gate.run
         self.enforce(intercept("all"))
+        eventually(lambda: "host firewall" not in self.appliance.http("/ready")[1], "no warning")
         run("nft", "-f", "-", input=FIREWALL, check=True)
         self.addCleanup(run, "nft", "flush", "ruleset")
         eventually(lambda: "block intercepted" in self.appliance.http("/ready")[1], "a warning, without a policy write", 10)

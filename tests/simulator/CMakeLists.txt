@@ -74,7 +74,7 @@ add_library(nw_appliance_simulator STATIC
 	store_machine.cpp
 	strand.cpp)
 nw_precompiled(nw_appliance_simulator nw_headers)
-target_link_libraries(nw_appliance_simulator PUBLIC nw_simulator nw_name_rules nw_identity nw_state)
+target_link_libraries(nw_appliance_simulator PUBLIC nw_netlink nw_simulator nw_name_rules nw_identity nw_state)
 add_executable(cluster_simulator cluster_simulator_main.cpp)
 target_link_libraries(cluster_simulator PRIVATE nw_appliance_simulator)
 nw_test(cluster_simulator_test SOURCES cluster_simulator_test.cpp LINK nw_appliance_simulator)

@@ -153,10 +153,10 @@ class Generic(RoutingTest):
 
     def test_status_names_what_an_upgrade_has_changed(self):
         self.add("rule add from 10.0.1.0/24 table 201")
-        record = self.folder / "state" / "host-before"
-        for line, is_told in (("", True), (f"upgrade:routing {int(time.time()) - 8 * 86400}\n", False)):
+        record = self.folder / "state" / "routing-upgrade"  # Earlier releases do not write it.
+        for meanwhile, is_told in ((self.appliance.uninstall, False), (record.unlink, True), (lambda: record.write_text(f"{int(time.time()) - 8 * 86400}\n"), False)):
             self.appliance.stop()
-            record.write_text("".join(each for each in record.read_text().splitlines(True) if "upgrade:" not in each) + line)
+            meanwhile()
             self.appliance.start()
             for words in ("lookup 201` now sends clients through backup", f"`snat: auto` now uses {APPLIANCE} on outside"):
                 if is_told:

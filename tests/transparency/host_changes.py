@@ -54,6 +54,7 @@ CHANGES = {
     "a rule for the backup line's address": added(f"rule add priority 2500 from {BACKUP} table 201"),
     "a rule for the host's own traffic": added(f"rule add priority 2600 iif lo to {FAR} table 201"),
     "a rule to the VPN": added("46 rule add priority 300 iif guest table 202", cause="vpn"),
+    "a rule to the VPN for a destination": added(f"rule add priority 2650 to {FAR} table 202", cause="vpn"),
     "a rule that prohibits": added("rule add priority 2700 from 10.0.0.128/25 prohibit"),
     "a jump over all rules": added("rule add priority 200 from 10.0.1.0/24 goto 32766"),
     "a rule without a priority": added("46 rule add table main protocol 9"),

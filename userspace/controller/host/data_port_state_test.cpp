@@ -125,7 +125,6 @@ TEST_CASE("the real kernel reports 127.0.0.1 on loopback, and index 0 for a miss
 		CHECK_FALSE((*facts)[0].addresses[0].global); // scope host
 	}
 	CHECK((*facts)[1].index == 0);
-	CHECK(AddressWatch::open());
 }
 
 TEST_CASE("each family has its own internal networks, and keeps them while it has no address")

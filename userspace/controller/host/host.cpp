@@ -25,7 +25,6 @@ constexpr const char *own_ports = "/proc/sys/net/ipv4/ip_local_port_range";
 // See dataplane/publish/corridor.cpp.
 constexpr const char *hurried_grace_periods = "/sys/kernel/rcu_expedited";
 
-constexpr const char *routing_upgrade_key = "upgrade:routing";
 constexpr std::string_view nic_key_prefix = "nic:"; // then the interface, a colon and the setting
 
 std::string own_port_range()
@@ -116,7 +115,8 @@ Result<> change_port_settings(HostBefore &before, const std::string &interface)
 // A change of ip_forward also changes accept_redirects, so the ports come second.
 void repair_settings(HostBefore &before, const DataplaneConfig &config)
 {
-	for (const auto &[path, value] : {std::pair{ip_forward, std::string("0")}, {own_ports, own_port_range()}})
+	for (const auto &[path, value] :
+	     {std::pair{ip_forward, std::string("0")}, {own_ports, own_port_range()}})
 		if (before.change(path, value).value_or(false))
 			log::warning(text("another program had changed ", path, ": it is ", value, " again"));
 	for (const dataplane::PortSpec &port : config.ports) {
@@ -125,14 +125,15 @@ void repair_settings(HostBefore &before, const DataplaneConfig &config)
 	}
 }
 
-void remember_routing_upgrade(HostBefore &before, std::int64_t time_s)
+// The file outlives `neuwerkd uninstall`, so a later start is not taken for an upgrade.
+std::int64_t routing_upgrade_time_s(Files &files, const Config &config, std::int64_t now_s)
 {
-	before.remember(routing_upgrade_key, text(time_s));
-}
-
-std::int64_t routing_upgrade_time_s(const HostBefore &before)
-{
-	return parse_number(before.recall(routing_upgrade_key), UINT32_MAX).value_or(0);
+	const std::string path = config.paths.state + "/routing-upgrade";
+	if (const auto stored = files.read(path))
+		return parse_number(stored->substr(0, stored->find('\n')), UINT32_MAX).value_or(0);
+	const std::int64_t time_s = has_served(config) ? now_s : 0;
+	(void)write_note(files, path, text(time_s, '\n'));
+	return time_s;
 }
 
 void remember_nic_setting(HostBefore &before, const dataplane::NicSetting &old)

@@ -80,12 +80,14 @@ std::uint64_t HostConflicts::passed_packets() const
 	return context_.enforcer.xdp_verdicts()[NW_VERDICT_passed_to_proxy].packets;
 }
 
+// A connection that was served under an earlier ruleset says nothing about this one.
 void HostConflicts::suspect(std::string warning)
 {
+	const std::uint64_t served_count = service_plane_.activity().served_count;
 	if (warning.empty())
 		suspicion_.reset();
-	else if (!suspicion_ || suspicion_->warning != warning)
-		suspicion_ = {std::move(warning), passed_packets(), service_plane_.activity().served_count};
+	else if (!suspicion_ || suspicion_->warning != warning || suspicion_->served_count != served_count)
+		suspicion_ = {std::move(warning), passed_packets(), served_count};
 }
 
 // The reading of a ruleset is a guess. Readiness fails only if packets confirm it.

@@ -23,7 +23,7 @@ Result<> RoutingGuard::start(Phase phase)
 {
 	if (phase != Phase::enforce || context_.config.dataplane.ports.empty())
 		return {};
-	upgraded_s_ = routing_upgrade_time_s(HostBefore(context_.files, context_.config.paths.state, true));
+	upgraded_s_ = routing_upgrade_time_s(context_.files, context_.config, unix_ms() / 1000);
 	constexpr std::uint32_t all =
 		HostWatch::links_and_addresses | HostWatch::rules | HostWatch::routes | HostWatch::settings;
 	return context_.startup.retry("routing rules", [this] {

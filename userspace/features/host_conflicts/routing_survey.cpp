@@ -39,11 +39,18 @@ Address member_of(const Network &network)
 	return Address(bytes);
 }
 
-// Returns public networks that have a route through an interface that is no data port. Default routes, their
-// halves and connected networks are left out.
-std::vector<Network> networks_beyond_data_ports(const Facts &facts, IpFamily family)
+// The default route and its halves do not count.
+bool is_public(const Network &network)
 {
 	constexpr Network shared_space{ipv4(0x64400000), 10}; // RFC 6598, which Tailscale uses
+	const Address &address = network.address;
+	return network.length > 1 && !address.is_private() && !address.is_link_local() &&
+	       !shared_space.contains(address);
+}
+
+// Returns public networks that have a route through an interface that is no data port, except connected ones.
+std::vector<Network> networks_beyond_data_ports(const Facts &facts, IpFamily family)
+{
 	const std::uint8_t wanted = family == IpFamily::ipv4 ? AF_INET : AF_INET6;
 	std::vector<Network> found;
 	std::size_t read_count = 0;
@@ -51,16 +58,21 @@ std::vector<Network> networks_beyond_data_ports(const Facts &facts, IpFamily fam
 	const auto parse = [&](const netlink::Message &message) {
 		const auto route = message.body<rtmsg>();
 		const auto hop = netlink::next_hop_of(message);
-		const Address address = netlink::address_of(message.attributes<rtmsg>().payload(RTA_DST));
-		if (route.rtm_family == wanted && route.rtm_dst_len > 1 &&
-		    route.rtm_protocol != RTPROT_KERNEL && hop && hop->ifindex != 0 &&
-		    !port_of(facts, hop->ifindex) && !address.is_private() && !address.is_link_local() &&
-		    !shared_space.contains(address))
-			found.push_back({address, route.rtm_dst_len});
+		const Network network{netlink::address_of(message.attributes<rtmsg>().payload(RTA_DST)),
+				      route.rtm_dst_len};
+		if (route.rtm_family == wanted && route.rtm_protocol != RTPROT_KERNEL && hop &&
+		    hop->ifindex != 0 && !port_of(facts, hop->ifindex) && is_public(network))
+			found.push_back(network);
 		is_done = ++read_count == route_limit_count || found.size() == finding_limit_count;
 	};
 	(void)netlink::dump_matching({RTM_GETROUTE, NLM_F_DUMP, rtmsg{.rtm_family = wanted}}, parse, is_done);
 	return found;
+}
+
+std::string describe(const Route &route)
+{
+	return text("through ", route.interface,
+		    route.gateway.is_unspecified() ? "" : " to " + format_address(route.gateway));
 }
 
 struct Survey {
@@ -108,7 +120,7 @@ struct Survey {
 		const std::string name = text("the routing rule `", netlink::format_rule(entry.rule), '`');
 		const bool is_unfollowed = needs_mark_or_tos(entry.rule);
 		if (!is_unfollowed && !routing::is_selective(entry.rule))
-			return;
+			return check_destination(entry.rule.destination);
 		if (is_unfollowed) {
 			entry.rule.mark_mask = 0;
 			entry.rule.selects_header_bits = false;
@@ -116,8 +128,12 @@ struct Survey {
 		const std::vector<routing::Packet> packets = packets_for(entry.rule);
 		const auto packet =
 			std::ranges::find_if(packets, std::bind_front(&RuleSet::matches, std::cref(entry)));
-		if (packet == packets.end())
+		if (packet ==
+		    packets.end()) { // A rule for this host alone also separates it from its clients.
+			if (!packets.empty())
+				check_client(packets.front());
 			return;
+		}
 		if (is_unfollowed)
 			findings.warnings.push_back(
 				name + " does not apply to clients, because Neuwerk sees no firewall marks "
@@ -131,15 +147,15 @@ struct Survey {
 	}
 
 	// Private networks behind other interfaces are usual, and `policy apply` warns of rules for them.
-	void check_routes() const
+	void check_destination(const Network &network) const
 	{
-		for (const Network &network : networks_beyond_data_ports(facts, family)) {
-			routing::Packet packet = clients.front();
+		if (!is_public(network))
+			return;
+		for (routing::Packet packet : clients) {
 			packet.destination = member_of(network);
 			if (const auto found = kernel_routes().forward(packet);
-			    found && found->route && found->rule.empty() &&
-			    side_of(found->route) == NW_SIDE_UNUSED)
-				findings.warnings.push_back(
+			    found && found->route && side_of(found->route) == NW_SIDE_UNUSED)
+				return findings.warnings.push_back(
 					text("clients cannot reach ", format_network(network),
 					     ", because its route uses ", found->route->interface,
 					     ": change the route, or add that interface to dataplane.ports"));
@@ -163,10 +179,11 @@ struct Survey {
 							 ", which is no outside port, so their packets are "
 							 "dropped: change the rule, or dataplane.ports"));
 		if (found->route != *of_host && side_of(*of_host) != NW_SIDE_UNUSED)
-			findings.changes.push_back(text(
-				cause,
-				found->route ? " now sends clients through " + found->route->interface : " now drops the packets of clients",
-				", and they used the route through ", (*of_host)->interface, " before"));
+			findings.changes.push_back(
+				text(cause,
+				     found->route ? " now sends clients " + describe(*found->route)
+						  : " now drops the packets of clients",
+				     ", and they left ", describe(**of_host), " before"));
 	}
 };
 
@@ -226,8 +243,8 @@ Result<RoutingFindings> survey_routing(const DataplaneConfig &config, const Fact
 		const Survey survey{config, facts, family, delivery, findings};
 		for (const routing::Packet &client : survey.clients)
 			survey.check_client(client);
-		if (!survey.clients.empty())
-			survey.check_routes();
+		for (const Network &network : networks_beyond_data_ports(facts, family))
+			survey.check_destination(network);
 		for (const RuleSet::Entry &entry : rule_set->entries(family == IpFamily::ipv4))
 			survey.check_rule(entry);
 	}
