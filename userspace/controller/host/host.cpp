@@ -130,7 +130,8 @@ std::int64_t routing_upgrade_time_s(Files &files, const Config &config, std::int
 {
 	const std::string path = config.paths.state + "/routing-upgrade";
 	if (const auto stored = files.read(path))
-		return parse_number(stored->substr(0, stored->find('\n')), UINT32_MAX).value_or(0);
+		return static_cast<std::int64_t>(
+			parse_number(stored->substr(0, stored->find('\n')), UINT32_MAX).value_or(0));
 	const std::int64_t time_s = has_served(config) ? now_s : 0;
 	(void)write_note(files, path, text(time_s, '\n'));
 	return time_s;

@@ -46,9 +46,14 @@ void RoutingGuard::stop()
 void RoutingGuard::survey()
 {
 	const DataplaneConfig &config = context_.config.dataplane;
-	auto surveyed = close_forwarding()
-				.and_then([&] { return facts_of(config); })
-				.and_then([&](const Facts &facts) { return survey_routing(config, facts); });
+	const auto look = [&] {
+		return close_forwarding()
+			.and_then([&] { return facts_of(config); })
+			.and_then(std::bind_front(survey_routing, std::cref(config)));
+	};
+	auto surveyed = look();
+	if (surveyed && !surveyed->faults.empty()) // The host may have changed during the first survey.
+		surveyed = look();
 	RoutingFindings found =
 		surveyed ? std::move(*surveyed)
 			 : RoutingFindings{.warnings = {"the routing rules cannot be checked: " +

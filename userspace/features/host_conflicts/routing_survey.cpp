@@ -162,6 +162,16 @@ struct Survey {
 		}
 	}
 
+	// Otherwise the check `next_hop` reports the default route, or the appliance serves only some
+	// networks.
+	[[nodiscard]] bool has_client_with_uplink() const
+	{
+		return std::ranges::any_of(clients, [&](const routing::Packet &client) {
+			const auto found = kernel_routes().forward(client);
+			return found && side_of(found->route) & NW_SIDE_OUTSIDE;
+		});
+	}
+
 	void check_client(const routing::Packet &client) const
 	{
 		const auto found = kernel_routes().forward(client);
@@ -174,10 +184,13 @@ struct Survey {
 		if (side & NW_SIDE_OUTSIDE)
 			delivery.check_uplink(*port_of(facts, found->route->index), client.destination,
 					      findings);
-		else if (found->route && !found->rule.empty() && side != side_of(*of_host))
-			findings.warnings.push_back(text(cause, " sends clients to ", found->route->interface,
-							 ", which is no outside port, so their packets are "
-							 "dropped: change the rule, or dataplane.ports"));
+		else if (found->route &&
+			 (side == NW_SIDE_UNUSED ? !found->rule.empty() || has_client_with_uplink()
+						 : side != side_of(*of_host)))
+			findings.warnings.push_back(
+				text(cause, " sends clients to ", found->route->interface,
+				     ", which is no outside port, so their packets are "
+				     "dropped: change that, or list the interface in dataplane.ports"));
 		if (found->route != *of_host && side_of(*of_host) != NW_SIDE_UNUSED)
 			findings.changes.push_back(
 				text(cause,

@@ -1,8 +1,9 @@
-// Finds the interface index of the data port that leads to a host, for IPFIX records.
+// Finds the interface index of the data port through which a packet leaves, for IPFIX records.
 #pragma once
 
 #include "base/clock.h"
 #include "controller/config/config.h"
+#include "dataplane/routing/routing.h"
 
 #include <map>
 #include <mutex>
@@ -12,7 +13,7 @@ namespace neuwerk::daemon {
 // Safe from every thread.
 class PortIndexes {
 public:
-	static constexpr std::size_t host_limit_count = 65'536;
+	static constexpr std::size_t route_limit_count = 65'536;
 	static constexpr Duration lifetime = std::chrono::seconds(10); // of what is cached
 
 	PortIndexes(std::vector<dataplane::PortSpec> ports, const Clock &clock)
@@ -20,7 +21,9 @@ public:
 	{
 	}
 
-	[[nodiscard]] std::uint32_t find(const Address &host, bool is_inside); // 0: the port does not exist
+	// Returns 0 if the port does not exist.
+	[[nodiscard]] std::uint32_t find(const Endpoint &source, const Endpoint &destination,
+					 std::uint8_t protocol, bool is_inside);
 
 private:
 	void refresh();
@@ -30,7 +33,9 @@ private:
 	std::mutex mutex_; // for the members below
 	Instant expires_{};
 	std::vector<std::uint32_t> inside_, outside_;
-	std::map<Address, std::uint32_t> routed_;
+	routing::Router router_;
+	// By source, destination, protocol and the lower port, which is usually the server's.
+	std::map<std::tuple<Address, Address, std::uint8_t, std::uint16_t>, std::uint32_t> routed_;
 };
 
 } // namespace neuwerk::daemon

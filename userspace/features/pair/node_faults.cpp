@@ -98,11 +98,13 @@ NodeFaults probed_faults_of(const Config &config, const Facts &ports, Routes &ro
 		faults.weight += weight_of(config, own, i);
 		faults.causes.push_back(std::move(fault));
 	}
+	const bool has_route_fault = faults.weight != 0; // The check `routing` would count it again.
 	for (const Check &check : checks) {
 		const bool is_fatal = check.name == "dataplane_running" || check.name == "policy_ready" ||
 				      check.name == "next_hop";
-		if (check.ok || (!is_fatal && check.name != "dns_allowlist" &&
-				 check.name != "service_plane" && check.name != "routing"))
+		const bool is_service = check.name == "dns_allowlist" || check.name == "service_plane" ||
+					(check.name == "routing" && !has_route_fault);
+		if (check.ok || (!is_fatal && !is_service))
 			continue;
 		faults.weight += !is_fatal                            ? service_weight
 				 : faults.weight < Rank::cannot_serve ? Rank::cannot_serve

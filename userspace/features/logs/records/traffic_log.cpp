@@ -171,8 +171,8 @@ void TrafficLog::log_flow_end(dataplane::TrafficEvent ended, std::string server_
 
 FlowReading TrafficLog::with_ports(FlowReading flow, bool is_internal) const
 {
-	flow.inside_ifindex = ifindex_of(flow.inside.address, true);
-	flow.remote_ifindex = ifindex_of(flow.remote.address, is_internal);
+	flow.inside_ifindex = ifindex_of(flow.remote, flow.inside, flow.protocol, true);
+	flow.remote_ifindex = ifindex_of(flow.inside, flow.remote, flow.protocol, is_internal);
 	return flow;
 }
 

@@ -23,9 +23,10 @@ public:
 
 	DenialMerger denials;
 	FlowMeter meter;
-	// Returns the index of the data port that leads to a host.
-	std::function<std::uint32_t(const Address &host, bool is_inside)> ifindex_of =
-		[](const Address &, bool) { return 0U; };
+	// Returns the index of the data port through which a packet leaves.
+	std::function<std::uint32_t(const Endpoint &source, const Endpoint &destination,
+				    std::uint8_t protocol, bool is_inside)>
+		ifindex_of = [](const Endpoint &, const Endpoint &, std::uint8_t, bool) { return 0U; };
 	// Older samples of denials come from a backlog, and aggregates have covered their packets.
 	std::uint64_t samples_since_ns = 0;
 
