@@ -1,4 +1,4 @@
-# Prometheus alert rules for Neuwerk. They expect the scrape job "neuwerk". See docs/how-to/monitoring.md.
+# Prometheus alert rules for Neuwerk. They expect the scrape job "neuwerk". See docs/operate/monitoring.md.
 groups:
   - name: neuwerk
     rules:

@@ -11,7 +11,7 @@ from lab.dns_proxy import Upstream, open_world
 from lab.hosts import CLIENT, FAR, SERVER, TcpServer, echo
 from lab.office import POLICY, Visit, passes
 
-EXAMPLE = yaml.safe_load(re.search("`office.yaml`:\n\n```yaml\n(.*?)```", (ROOT / "docs/how-to/policy-examples.md").read_text(), re.S)[1])
+EXAMPLE = yaml.safe_load(re.search("`office.yaml`:\n\n```yaml\n(.*?)```", (ROOT / "docs/policy/examples.md").read_text(), re.S)[1])
 WEB, NEWS, PASTE = (Visit(CLIENT, name, 443) for name in ("www.example.com", "news.example.com", "www.paste.example.net"))
 MAIL, PRINTER = Visit(CLIENT, "mail.example.com", 993), WEB._replace(client="10.0.0.241")
 

@@ -11,7 +11,7 @@ from pathlib import Path
 from lab.pages import File, steps_of
 from queries import GROUPING, MONITORING, ROOT, SELECTOR, alerts, all_queries, dashboard_queries
 
-PAGE = ROOT / "docs/how-to/monitoring.md"
+PAGE = ROOT / "docs/operate/monitoring.md"
 PROMTOOL = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "neuwerk" / "promtool"
 ALWAYS_ZERO = r"dp_tls_decisions_total|pending_tls|dhcp_lease_|neuwerk_threat_enrichment_|rocksdb_num_"
 

@@ -8,13 +8,13 @@ from lab.machine import BUILD, ROOT
 from lab.neighbourhood import Neighbourhood
 from lab.reader import Reader, pages
 
-ELSEWHERE = {"docs/tutorial/first-policy.md", "docs/how-to/backup.md", "docs/how-to/cluster.md",
-             "docs/how-to/cluster-certificates.md", "docs/how-to/migrate.md", "docs/how-to/distribution.md",
-             "docs/how-to/packages.md", "docs/how-to/image.md", "docs/how-to/troubleshooting.md",
-             "docs/how-to/hostnames.md", "docs/how-to/policy-examples.md", "docs/how-to/monitoring.md",
-             "docs/how-to/terraform.md", "docs/how-to/leaderless.md", "docs/how-to/gateway-failover.md",
-             "docs/how-to/tls-interception.md", "docs/how-to/regions.md", "docs/how-to/squid.md",
-             "docs/how-to/archive.md", "docs/how-to/container.md"}
+ELSEWHERE = {"docs/start/gateway.md", "docs/operate/backup.md", "docs/cluster/raft.md",
+             "docs/secure/certificates.md", "docs/migrate/earlier-products.md", "docs/cluster/distribution.md",
+             "docs/install/packages.md", "docs/install/image.md", "docs/operate/troubleshooting.md",
+             "docs/policy/hostnames.md", "docs/policy/examples.md", "docs/operate/monitoring.md",
+             "docs/operate/terraform.md", "docs/cluster/leaderless.md", "docs/cluster/pair.md",
+             "docs/policy/interception.md", "docs/cluster/fabric.md", "docs/migrate/squid.md",
+             "docs/install/archive.md", "docs/start/container.md"}
 
 
 class Alone(unittest.TestCase):
@@ -55,16 +55,16 @@ class Alone(unittest.TestCase):
                 "python3 -m venv .venv": "only the next command needs it",
                 "sudo neuwerkctl run --allow pypi.org --allow files.pythonhosted.org -- .venv/bin/pip install requests": "tests/sandbox has a package index",
             }, "before": {"neuwerkctl dns explain --from 10.0.0.2 api.example.com": self.check_readme_policy}},
-            "docs/how-to/audit-mode-rollout.md": {
+            "docs/policy/changes.md": {
                 "before": {"2. Review the findings": self.somebody_uses_the_old_service},
             },
-            "docs/how-to/kubernetes.md": {
+            "docs/policy/kubernetes.md": {
                 "elsewhere": dict.fromkeys(("kubectl apply -f /usr/share/doc/neuwerk/examples/kubernetes-rbac.yaml",
                                             "kubectl -n neuwerk create token neuwerk --duration 2160h >east.token"),
                                            "tests/sets/test_kubernetes.py has an API server"),
                 "before": {"Connect a cluster": lambda: self.run_all("echo token >east.token; cat /var/lib/neuwerk/http-tls/ca.crt >east.crt")},
             },
-            "docs/how-to/tokens.md": {
+            "docs/secure/tokens.md": {
                 "before": {"Connect from your workstation": self.prepare_workstation},
                 "instead": {"TOKEN_ID": "neuwerkctl -o json token list terraform | jq -r '.[0].id'",
                             "OLD_KID": "neuwerkctl -o json auth key list | jq -r '.[0].kid'"},

@@ -43,7 +43,7 @@ class Interception(unittest.TestCase):
         self.addCleanup(TcpServer(Host(f"{around.prefix}-internet"), 443, self.serve).close)
         self.run_command("systemctl start neuwerkd")
         eventually(lambda: self.machine.type("neuwerkctl policy apply --yes policy.yaml").code == 0, "a policy", TIMEOUT_S)
-        Reader("docs/how-to/tls-interception.md", {"": self.machine, "client": self.client}, before={
+        Reader("docs/policy/interception.md", {"": self.machine, "client": self.client}, before={
             "2. Make the clients trust it": self.copy_certificate, "5. Try it": self.await_proxy,
             "neuwerkctl audit list": self.await_finding,
             "HTTPS_PROXY=http://10.0.0.1:3128 curl -sS https://api.example.com/docs/intro": self.await_proxy,

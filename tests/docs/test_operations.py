@@ -108,7 +108,7 @@ class Operations(unittest.TestCase):
         self.await_finding("tls_deny", f"curl --max-time 1 --resolve other.test:80:{FAR} https://other.test:80/")
 
     def test_3_the_table_of_patterns(self) -> None:
-        page = (ROOT / "docs/reference/dns.md").read_text().partition("## Entries")[2].partition("\n## ")[0]
+        page = (ROOT / "docs/policy/dns.md").read_text().partition("## Entries")[2].partition("\n## ")[0]
         rows = re.findall(r"^\| `'?(.+?)'?` \|[^|]+\|([^|]+)\|([^|]+)\|$", page, re.MULTILINE)
         self.assertGreaterEqual(len(rows), 5)
         groups = [{"id": f"row{number}", "mode": "enforce", "sources": {"ips": [f"10.0.0.{number}"]},

@@ -50,7 +50,7 @@ class Several(unittest.TestCase):
             self.run_on(fourth, "systemctl start neuwerkd")
 
         hosts = {"": first, "node1": first, "node2": second, "node3": third}
-        Reader("docs/how-to/cluster.md", hosts, before={"Losing and replacing a node": replace_the_third}, instead={
+        Reader("docs/cluster/raft.md", hosts, before={"Losing and replacing a node": replace_the_third}, instead={
             "NODE_ID": "neuwerkctl -o json cluster info | "
                        f"jq -r '.nodes[] | select(.endpoint | startswith(\"{third.address}:\")) | .uuid'",
         }).follow()
@@ -59,7 +59,7 @@ class Several(unittest.TestCase):
         def only_one_is_missing() -> None:
             eventually(lambda: self.run_on(first, "neuwerkctl cluster ca show").count("waits for") == 1, "one missing", 30)
 
-        Reader("docs/how-to/cluster-certificates.md", hosts, before={
+        Reader("docs/secure/certificates.md", hosts, before={
             "Replace the CA": lambda: self.run_on(fourth, "systemctl stop neuwerkd") and None,
             "neuwerkctl cluster ca rotate --without-missing": only_one_is_missing,
         }).follow()
@@ -72,7 +72,7 @@ class Several(unittest.TestCase):
                 for source, file in zip(files, (f"{name}.crt", f"{name}.key", "ca.crt"), strict=True):
                     shutil.copy(source, machine.path(f"/etc/neuwerk/{file}"))
         control.path("next.yaml").write_text(json.dumps(POLICY))
-        Reader("docs/how-to/distribution.md", {"": control, "control": control, "north": north}, before={
+        Reader("docs/cluster/distribution.md", {"": control, "control": control, "north": north}, before={
             "neuwerkctl nodes list": lambda: eventually(lambda: "north" in control.type("neuwerkctl nodes list").text, "north", 60),
         }).follow()
 
@@ -102,7 +102,7 @@ class Several(unittest.TestCase):
             self.run_on(new, "neuwerkctl cluster info")
             hosts[""] = new
 
-        Reader("docs/how-to/backup.md", hosts, before={
+        Reader("docs/operate/backup.md", hosts, before={
             "neuwerkctl cluster restore --check /tmp/neuwerk.tar": give_the_tokens,
             "Restore a backup": lose_everything,
             "Rejoin the other nodes": go_back_to_the_old_host,
@@ -116,7 +116,7 @@ class Several(unittest.TestCase):
         state = machine.path("/var/lib/neuwerk")
         state.mkdir(mode=0o700)
         EarlierNode(state, POLICY)
-        Reader("docs/how-to/migrate.md", {"": machine, "other": other}).follow()
+        Reader("docs/migrate/earlier-products.md", {"": machine, "other": other}).follow()
         self.assertIn("web", self.run_on(machine, "neuwerkctl policy get"))
 
 

@@ -24,7 +24,7 @@ class ComingFromSquid(unittest.TestCase):
         def await_parent():
             eventually(lambda: around.client.type(f"{CURL}/") and " site" in parent_log.read_text(), "the parent is used", TIMEOUT_S)
         until("echo secret >password.txt && systemctl start neuwerkd && neuwerkctl policy apply --yes policy.yaml")()
-        Reader("docs/how-to/squid.md", {"": around.machine, "client": around.client}, before={
+        Reader("docs/migrate/squid.md", {"": around.machine, "client": around.client}, before={
             "Try it": until("curl -s 127.0.0.1:8080/metrics | grep '^proxy_up 1'"), f"{CURL}/through-parent": await_parent,
             f"jq -c '[.source_address, .method, .hostname, .path, .status, .rule_name]' {LOG}": until(f"grep SETUP {LOG}")}).follow()
 

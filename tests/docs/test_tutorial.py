@@ -10,7 +10,7 @@ class Tutorial(unittest.TestCase):
     def test_the_first_policy_from_the_first_line_to_the_last(self) -> None:
         with Neighbourhood("first", is_installed=False) as around:
             hosts = {"": around.machine, "client": around.client}
-            reader = Reader("docs/tutorial/first-policy.md", hosts, elsewhere={
+            reader = Reader("docs/start/gateway.md", hosts, elsewhere={
                 "./scripts/build": "the programs are already built",
             })
             reader.follow()

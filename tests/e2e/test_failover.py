@@ -1,4 +1,4 @@
-"""keepalived moves the gateway address between two appliances, configured as docs/how-to/gateway-failover.md says.
+"""keepalived moves the gateway address between two appliances, configured as docs/cluster/pair.md says.
 
 `first` runs in native mode and `second` in generic mode. Bridges in the client's and the server's namespace connect them.
 """
@@ -9,7 +9,7 @@ from lab.appliance import ROOT, Appliance, eventually, main, policy_of, rule, sh
 from lab.hosts import CLIENT, FAR, SERVER, TcpServer, answer_lines, ask
 from lab.network_daemons import Daemon, addresses_of, enable_ipv6, ip
 
-PAGE = (ROOT / "docs/how-to/gateway-failover.md").read_text()
+PAGE = (ROOT / "docs/cluster/pair.md").read_text()
 ENTRY, KEEPALIVED = (PAGE.partition(f"```{kind}\n")[2].partition("```")[0] for kind in ("yaml", "conf"))
 GATEWAY, PORT = "10.0.0.1", 7700
 POLICY = policy_of(rule("name", "allow", dns_hostname="example.com"), rule("server", "allow", proto="tcp", dst_ports=[PORT]))

@@ -76,7 +76,7 @@ class Migration(unittest.TestCase):
     def test_an_earlier_node_becomes_the_first_of_a_cluster(self):
         founder, node = self.founder("mig")
         earlier = founder.earlier
-        for name in ("node.crt", "node.key"):  # OpenSSL refuses them: docs/how-to/migrate.md
+        for name in ("node.crt", "node.key"):  # OpenSSL refuses them: docs/migrate/earlier-products.md
             (state_of(node) / "http-tls" / name).unlink()
         before = earlier.contents()
         old_ca = node.directory / "old-ca.crt"

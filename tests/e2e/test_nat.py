@@ -128,7 +128,7 @@ class DependentMapping(LiveTest):
         self.addCleanup(server.kill)
         eventually(lambda: len(set(re.findall(r"\S+:347[89]", site.internet.run("ss", "-Hlun").stdout))) == 4, "STUN listens")
         site.client.run("ping", "-c", "1", SERVER, check=True)
-        row = re.search(rf"^\| `{self.mapping}` \| NAT with.*", (ROOT / "docs/reference/nat.md").read_text(), re.MULTILINE)
+        row = re.search(rf"^\| `{self.mapping}` \| NAT with.*", (ROOT / "docs/network/nat.md").read_text(), re.MULTILINE)
         self.assertEqual([self.discover("-m", "-l", 5000), self.discover("-m", "-l", 30_000), self.discover("-f")],
                          [cell.strip() for cell in row[0].split("|")[2:5]])
 

@@ -1,4 +1,4 @@
-"""Tests the examples of docs/how-to/regions.md, and the generated settings of a new member."""
+"""Tests the examples of docs/cluster/fabric.md, and the generated settings of a new member."""
 import json
 import re
 import secrets
@@ -21,7 +21,7 @@ from lab.fabric_daemons import (
 )
 from lab.fabric_members import address_of
 
-CACHES, SESSIONS = re.findall(r"```text\n(.*?)```", (ROOT / "docs/how-to/regions.md").read_text(), re.DOTALL)
+CACHES, SESSIONS = re.findall(r"```text\n(.*?)```", (ROOT / "docs/cluster/fabric.md").read_text(), re.DOTALL)
 
 
 def start_with(node: Daemon, lines: str, **keys: str) -> Daemon:

@@ -37,7 +37,7 @@ class Archive(unittest.TestCase):
         return {name: self.machine.type(f"pidof {name}").text.strip() for name in ("neuwerk-dataplane", "neuwerk-proxy")}
 
     def test_the_guide(self):
-        Reader("docs/how-to/archive.md", {"": self.machine}, elsewhere={"./scripts/package archive --release bookworm": "it has run"}).follow()
+        Reader("docs/install/archive.md", {"": self.machine}, elsewhere={"./scripts/package archive --release bookworm": "it has run"}).follow()
         self.assertFalse(self.machine.path("/opt/neuwerk").exists())
 
     def test_install_upgrade_and_remove(self):

@@ -91,7 +91,7 @@ class Packages(unittest.TestCase):
         resolver: Path = client.path("/etc/resolv.conf")
         resolver.unlink(missing_ok=True)
         resolver.write_text(f"nameserver {FAR}\n")
-        Reader("docs/tutorial/first-policy.md", {"": self.vm, "client": client}, elsewhere={
+        Reader("docs/start/gateway.md", {"": self.vm, "client": client}, elsewhere={
             "./scripts/build": "from the source", "cmake --install build/release": "from the source",
             "ifup eth1": "cloud-init has done it", "systemctl disable --now neuwerk.target": "apt does it",
             "neuwerkd uninstall": "apt does it", "xargs rm <build/release/install_manifest.txt": "apt does it",
@@ -153,7 +153,7 @@ class Packages(unittest.TestCase):
         def between_upgrade_and_downgrade() -> None:
             self.end_traffic("upgrade", 2)
             self.begin_traffic()
-        Reader("docs/how-to/packages.md", {"": self.vm}, elsewhere={"./scripts/package": "it has run"}, before={
+        Reader("docs/install/packages.md", {"": self.vm}, elsewhere={"./scripts/package": "it has run"}, before={
             "The sandbox": self.follow_tutorial, "Upgrade": self.begin_traffic, "Go back": between_upgrade_and_downgrade,
             "Remove": lambda: self.end_traffic("downgrade", 1), "Purge": self.check_removal_and_install_again}).follow()
         self.assertEqual(self.vm.run(f"{OURS}; getent group neuwerk || true; pidof neuwerkd neuwerk-dataplane neuwerk-proxy || true"), "")

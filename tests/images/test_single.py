@@ -65,7 +65,7 @@ class Single(unittest.TestCase):
         built.run("cp", "-r", ROOT / "vm-images", self.folder)
         built.run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", self.folder / ".ssh/id_ed25519")
         began: list[float] = []
-        Reader("docs/how-to/image.md", {"": Hypervisor(self.site.internet, self.folder)},
+        Reader("docs/install/image.md", {"": Hypervisor(self.site.internet, self.folder)},
                elsewhere={"vm-images/build": "it has run, with the programs under test"},
                before={"Launch": lambda: began.append(time.monotonic())}).follow()
         measured(f"BIOS, NoCloud, DHCP: ready and logged in after {time.monotonic() - began[0]:.0f} s")

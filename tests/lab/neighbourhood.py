@@ -16,7 +16,7 @@ from lab.hosts import FAR, Host, TcpServer
 from lab.machine import BUILD, ROOT, SCRATCH, Machine
 from lab.pages import File, steps_of
 
-TUTORIAL = ROOT / "docs" / "tutorial" / "first-policy.md"
+TUTORIAL = ROOT / "docs/start/gateway.md"
 SWITCH = "nw-docs-switch"
 OUTSIDE, GATEWAY, CLIENT = "203.0.113.1", "203.0.113.10", "10.0.0.2"
 

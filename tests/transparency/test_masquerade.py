@@ -31,7 +31,7 @@ POLICIES = {
 
 
 def is_listed(title, case):
-    """Whether docs/reference/transparency.md says that this case differs under an `intercept` rule."""
+    """Whether docs/network/differences.md says that this case differs under an `intercept` rule."""
     return title == "audited deny by request" and case[0] in PARSED
 
 

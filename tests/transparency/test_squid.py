@@ -17,7 +17,7 @@ from servers import ROLES, address_of
 
 SAMPLE_COUNT = 16  # of the cases, in the first tier
 NAMED_ROLES = (("web",), ("refused", "web"), ("silent",))
-LISTED = ("length twice", "blank in the target", "response close-chunked-1.0")  # docs/reference/transparency.md gives the reasons.
+LISTED = ("length twice", "blank in the target", "response close-chunked-1.0")  # docs/network/differences.md gives the reasons.
 SQUID_TIMEOUT_S = 3  # It never answers some scenarios.
 SQUID = """http_port 3129 intercept
     https_port 3130 intercept ssl-bump tls-cert=FOLDER/ca.pem

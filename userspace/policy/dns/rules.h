@@ -1,6 +1,6 @@
 // Decides whether a client may resolve a name, and which grant sets the answer fills.
 //
-// docs/reference/dns.md describes the packet order, and docs/reference/dns-hostname.md the first-group order.
+// docs/policy/dns.md describes the packet order, and docs/migrate/dns-hostname.md the first-group order.
 #pragma once
 
 #include "policy/grant_sets.h"
