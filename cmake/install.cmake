@@ -37,6 +37,19 @@ install(DIRECTORY docs monitoring DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(FILES ${packaging}/config.yaml ${packaging}/kubernetes-rbac.yaml DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
 install(DIRECTORY ${packaging}/container/compose DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
 
+# The static site. neuwerkd finds it relative to its own file, also in the build directory. It is no part of `product`,
+# so that the demo does not wait for it.
+set(site share/neuwerk/manual)
+file(GLOB_RECURSE site_sources CONFIGURE_DEPENDS docs/* console/src/manual/* monitoring/*)
+add_custom_command(
+	OUTPUT ${CMAKE_BINARY_DIR}/${site}/search/sections.js
+	COMMAND ${CMAKE_COMMAND} -E env PYTHONDONTWRITEBYTECODE=1 ${CMAKE_SOURCE_DIR}/scripts/lib/build_manual.py ${site}
+	DEPENDS ${site_sources} CHANGELOG.md CONTRIBUTING.md console/src/styles/base.css scripts/lib/build_manual.py
+	COMMENT "Building the manual")
+add_custom_target(manual ALL DEPENDS ${CMAKE_BINARY_DIR}/${site}/search/sections.js)
+add_dependencies(live_programs manual)
+install(DIRECTORY ${CMAKE_BINARY_DIR}/${site} DESTINATION share/neuwerk OPTIONAL)
+
 # nw_man_page(NAME SECTION PAGE): from a page of docs/reference.
 set(man_pages)
 function(nw_man_page name section page)
@@ -84,5 +97,5 @@ install(FILES ${CMAKE_BINARY_DIR}/completions/neuwerkctl.zsh
 install(FILES ${CMAKE_BINARY_DIR}/completions/neuwerkctl.fish
 	DESTINATION ${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d)
 
-# All that is installed, and nothing else.
+# All that is installed, apart from the static site.
 add_custom_target(product DEPENDS neuwerkd neuwerk-dataplane neuwerk-proxy neuwerkctl neuwerk_bpf man completions)

@@ -155,6 +155,15 @@ class Tidy(unittest.TestCase):
         self.expect("names `bpf/gone.h`")
         self.expect("links to gone.md")
 
+    def test_a_link_leads_to_exactly_one_heading(self):
+        self.write("docs/other.md", "# Other\n\n## The `dns.cache` key\n\n## Limits\n\n### Limits\n\n```\n# Comment\n```\n")
+        self.write("docs/page.md", "# Page\n\n[a](other.md#the-dnscache-key), [b](#page)\n")
+        self.assertEqual(self.tidy()[0], 0)
+        self.write("docs/page.md", "[a](other.md#comment), [b](other.md#limits), [c](#gone)\n")
+        self.expect("links to other.md#comment, but the page has no such heading")
+        self.expect("links to other.md#limits, but several headings have that name")
+        self.expect("links to #gone")
+
     def test_a_living_page_exists(self):
         (self.tree / "docs/internals/life-of-a-packet.md").unlink()
         self.expect("docs/internals/life-of-a-packet.md: the living page is missing")

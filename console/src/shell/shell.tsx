@@ -26,20 +26,20 @@ import { Empty, Notice, Toast } from "../ui/states";
 import { type MenuItem, Sidebar } from "./sidebar";
 
 const PAGES: (MenuItem & { View: FunctionComponent })[] = [
-	{ path: "/", title: "Overview", icon: "overview", View: Overview },
-	{ path: "/activity", title: "Activity", icon: "activity", View: Activity },
-	{ path: "/clients", title: "Clients", icon: "client", View: Clients },
-	{ path: "/policy", title: "Policy", icon: "policy", View: Policy },
-	{ path: "/explain", title: "Explain", icon: "search", View: Explain },
-	{ path: "/feeds", title: "Feeds", icon: "feed", View: Feeds },
-	{ path: "/threats", title: "Threats", icon: "threat", View: Threats },
-	{ path: "/blocks", title: "Blocks", icon: "block", View: Blocks },
-	{ path: "/interception", title: "TLS interception", icon: "lock", View: Interception },
-	{ path: "/cluster-info", title: "Cluster Info", icon: "cluster", View: ClusterInfo },
-	{ path: "/accounts", title: "Accounts and tokens", icon: "key", View: Accounts },
-	{ path: "/changes", title: "Changes", icon: "clock", View: Changes },
-	{ path: "/operations", title: "Operations", icon: "terminal", View: Operations },
-	{ path: "/settings", title: "Settings", icon: "settings", View: Settings },
+	{ path: "/", title: "Overview", icon: "overview", guide: "operate/console", View: Overview },
+	{ path: "/activity", title: "Activity", icon: "activity", guide: "operate/troubleshooting", View: Activity },
+	{ path: "/clients", title: "Clients", icon: "client", guide: "operate/history", View: Clients },
+	{ path: "/policy", title: "Policy", icon: "policy", guide: "policy/changes", View: Policy },
+	{ path: "/explain", title: "Explain", icon: "search", guide: "operate/troubleshooting", View: Explain },
+	{ path: "/feeds", title: "Feeds", icon: "feed", guide: "policy/lists", View: Feeds },
+	{ path: "/threats", title: "Threats", icon: "threat", guide: "policy/lists", View: Threats },
+	{ path: "/blocks", title: "Blocks", icon: "block", guide: "secure/blocks", View: Blocks },
+	{ path: "/interception", title: "TLS interception", icon: "lock", guide: "policy/interception", View: Interception },
+	{ path: "/cluster-info", title: "Cluster Info", icon: "cluster", guide: "cluster/modes", View: ClusterInfo },
+	{ path: "/accounts", title: "Accounts and tokens", icon: "key", guide: "secure/tokens", View: Accounts },
+	{ path: "/changes", title: "Changes", icon: "clock", guide: "secure/logins", View: Changes },
+	{ path: "/operations", title: "Operations", icon: "terminal", guide: "operate/capture", View: Operations },
+	{ path: "/settings", title: "Settings", icon: "settings", guide: "operate/console", View: Settings },
 ];
 
 /** Bookmarks from the earlier Rust implementation keep working. */

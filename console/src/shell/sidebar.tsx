@@ -13,6 +13,8 @@ export interface MenuItem {
 	path: string;
 	title: string;
 	icon: IconName;
+	/** The page of the manual, without its suffix. */
+	guide: string;
 }
 
 const ssoProviderId = () => user.value?.sub.match(/^sso:([\w-]+):/)?.[1];
@@ -52,6 +54,10 @@ export function Sidebar({ items, current }: { items: MenuItem[]; current?: MenuI
 						{item.title}
 					</a>
 				))}
+				<a class="guide" href={current ? `/manual/${current.guide}.html` : "/manual/"} target="_blank" rel="noopener">
+					<Icon name="info" />
+					Help for this page
+				</a>
 			</nav>
 			<div class="account">
 				<div class="truncate" title={user.value?.sub}>

@@ -48,7 +48,7 @@ def images(*tests: str, part: str = "1/1") -> Action:
         first_tier.install(runner)
         if programs := runner.named("release", tests):
             runner.install("image-test")
-            runner.build("release", "product")
+            runner.build("release", "product", "manual")
             runner.test(Batch("images", "release", programs, jobs=1, environment={"NW_PART": part}))
     return action
 

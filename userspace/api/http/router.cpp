@@ -2,6 +2,7 @@
 #include "api/http/router.h"
 
 #include "base/heap.h"
+#include "api/http/manual_files.h"
 #include "api/http/placement.h"
 #include "api/http/uri.h"
 #include "base/log.h"
@@ -137,6 +138,7 @@ Router::~Router() = default;
 Router::Match Router::match(const Head &head) const
 {
 	Match match = match_here(head);
+	match.may_wait = !match.path && is_manual_path(head.request.path);
 	if (!match.route || !options_.routing.locate)
 		return match;
 	const StateLocation state = options_.routing.locate(head.request);

@@ -44,7 +44,7 @@ public:
 		const Path *path = nullptr;               // nullptr: none has this path
 		const Route *route = nullptr;             // nullptr: none has this method
 		std::vector<std::string_view> parameters; // raw
-		bool may_wait = false;                    // for the caller's session
+		bool may_wait = false; // for the caller's session, or for a file of the manual
 	};
 	// Looks only at the route table, and takes under a microsecond.
 	[[nodiscard]] Match match_here(const Head &head) const;

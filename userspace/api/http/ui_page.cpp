@@ -1,6 +1,7 @@
 // Serves the web console at every path that no route has. The page chooses its view from the path.
 #include "api/http/router.h"
 #include "api/console/console.h"
+#include "api/http/manual_files.h"
 
 #include <algorithm>
 
@@ -33,6 +34,8 @@ Response ui_response(const Head &head)
 {
 	if (head.method != Method::get)
 		return {.status = 405, .headers = {{"allow", "GET, HEAD"}}};
+	if (is_manual_path(head.request.path))
+		return manual_response(installed_manual_directory(), head.request.path);
 	const bool is_asset = head.request.path.starts_with(console::assets_path);
 	const console::File *file = find_console_file(head.request.path);
 	if (!file && !is_asset)
