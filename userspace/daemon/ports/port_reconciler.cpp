@@ -9,16 +9,25 @@
 
 namespace neuwerk::daemon {
 
-bool PortReconciler::is_due()
+bool PortReconciler::tick()
 {
-	return !fault_.empty() || ++idle_periods_ >= idle_period_count ||
-	       std::ranges::any_of(announcements_left_, [](int count) { return count != 0; });
+	const dataplane::PortsState ports = deps_.enforcer.reconcile_ports();
+	const bool is_due = ports.is_new || !ports.fault.empty() || !fault_.empty() ||
+			    ++idle_periods_ >= idle_period_count ||
+			    std::ranges::any_of(announcements_left_, [](int count) { return count != 0; });
+	if (is_due)
+		follow(ports);
+	return is_due;
 }
 
 void PortReconciler::reconcile()
 {
+	follow(deps_.enforcer.reconcile_ports());
+}
+
+void PortReconciler::follow(const dataplane::PortsState &ports)
+{
 	idle_periods_ = 0;
-	const dataplane::PortsState ports = deps_.enforcer.reconcile_ports();
 	const auto followed = follow_addresses();
 	if (ports.is_new) {
 		log::warning("a data port is another device than before, or has another mode: the program is "

@@ -33,11 +33,12 @@ public:
 
 	// Call both on the event loop.
 	void reconcile();
-	// Call it in each period. It returns true while a fault or an announcement is pending, and now and
-	// then for the changes that netlink does not report.
-	[[nodiscard]] bool is_due();
+	// Call it in each period. It restores a detached XDP link, which netlink does not report. It also
+	// reads the addresses and returns true while a fault or an announcement is pending, and now and then.
+	[[nodiscard]] bool tick();
 
 private:
+	void follow(const dataplane::PortsState &ports);
 	[[nodiscard]] Result<> follow_addresses();
 	void announce_changes(const Facts &now);
 

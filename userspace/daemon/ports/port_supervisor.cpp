@@ -109,10 +109,15 @@ Result<> PortSupervisor::start_watches()
 		});
 }
 
-// The egress status tells the watch which gateways to probe.
 void PortSupervisor::reconcile()
 {
 	reconciler_.reconcile();
+	choose_gateways();
+}
+
+// The egress status tells the watch which gateways to probe.
+void PortSupervisor::choose_gateways()
+{
 	(void)egress_status(config_, controller_.facts(), probed_routes(), status_.monitor().gateways(),
 			    context_.clock.now());
 }
@@ -127,8 +132,8 @@ void PortSupervisor::start_timers()
 {
 	EventLoop &loop = context_.loop;
 	loop.every(PortReconciler::period, [this] {
-		if (reconciler_.is_due())
-			reconcile();
+		if (reconciler_.tick())
+			choose_gateways();
 	});
 	reconcile();
 	loop.every(flow_table_period, [this] { context_.enforcer.tend_flow_table(); });

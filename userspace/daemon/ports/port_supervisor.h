@@ -21,6 +21,7 @@ private:
 	[[nodiscard]] Result<> start_watches();
 	void start_timers();
 	void reconcile();
+	void choose_gateways();
 	void repair_host_settings();
 
 	Context &context_;
