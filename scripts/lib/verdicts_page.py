@@ -5,12 +5,11 @@ PAGE = "docs/reference/verdicts.md"
 ENTRY = re.compile(r'X\((\w+),\s*(\w+),\s*"([^"]*)"\)')
 FATES = [
     ("forward", "The packet is sent out through a data port."),
-    ("slow", "The packet goes to a process in user space. That is usually the poller, which then assigns its own verdict.\n"
-             "With `passed_to_proxy`, it is `neuwerk-proxy`."),
+    ("slow", "XDP passes the packet to the poller, the user-space slow path. The poller then assigns its own verdict."),
     ("kernel", "The packet is delivered to the network stack of the appliance itself.\n\n"
                "DHCP replies (to UDP port 68, or 546 for DHCPv6) reach the host, so a data port can obtain a lease.\n"
                "The broadcast requests of DHCP clients count as `dropped_not_for_us` unless `dataplane.host_services` lists `dhcp`."),
-    ("drop", "The packet is dropped. To find the cause for one connection, see [Troubleshooting](../operate/troubleshooting.md)."),
+    ("drop", "The packet is dropped."),
 ]
 
 
@@ -23,7 +22,7 @@ def render(root):
         "",
         "A verdict records what happened to a packet. Every packet has exactly one final verdict. The same names appear in",
         "`neuwerkctl counters`, `neuwerkctl explain`, events and Prometheus labels. The number is the index in the pinned",
-        "BPF maps `verdicts` and `poller_verdicts`. The [glossary](glossary.md) explains terms such as XDP, poller and flow.",
+        "BPF maps `verdicts` and `poller_verdicts`.",
     ]
     for fate, meaning in FATES:
         lines += ["", f"## {fate}", "", meaning, "", "| Verdict | Number | Meaning |", "|---|---|---|"]
