@@ -1,17 +1,23 @@
-"""Follows the how-to pages about several machines: a cluster, its certificates, data planes, a backup, a migration."""
+"""Follows the pages about several machines: a pair, a cluster with its fabric and certificates, data planes, a backup, a migration."""
 import contextlib
 import json
+import re
 import shutil
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from lab.appliance import eventually, main, policy_of, rule
 from lab.earlier import EarlierNode
 from lab.fleet import Fleet
-from lab.machine import Machine
-from lab.neighbourhood import Neighbourhood, switch
-from lab.reader import Reader
+from lab.hosts import FAR
+from lab.machine import ROOT, Machine
+from lab.neighbourhood import Neighbourhood, switch, write_packages
+from lab.pages import File, steps_of
+from lab.reader import Reader, with_sections
+from shared_site import Everywhere, SharedSite
 
 POLICY = policy_of(rule("web", "allow", proto="tcp", dst_ports=[80]))
+TIMEOUT_S = 60
 
 
 class Several(unittest.TestCase):
@@ -32,12 +38,87 @@ class Several(unittest.TestCase):
             return info.code == 0 and json.loads(info.text)["voter_count"] == count
         eventually(voters, f"{count} voters", 30)
 
+    def test_a_pair_keeps_a_connection_when_the_active_node_is_unplugged(self) -> None:
+        site = self.enterContext(SharedSite(["10.0.0.251", "10.0.0.252"]))
+        self.run_on(site.client, "ip route add default via 10.0.0.1")
+        first, second = site.nodes
+
+        def await_roles(machine: Machine) -> None:
+            def is_settled() -> bool:
+                answer = machine.type("neuwerkctl -o json pair status")
+                pair = json.loads(answer.text) if answer.code == 0 else {}
+                return bool(pair.get("in_sync")) and not pair["warnings"] and all(
+                    each["ready"] and each["role"] == ("active" if each["node"] == 1 else "standby") for each in (pair["self"], pair["peer"]))
+            eventually(is_settled, "node 1 is active, and node 2 is ready", TIMEOUT_S)
+
+        def unplug_during_the_connection() -> None:
+            eventually(lambda: f"{FAR}:80" in second.type("neuwerkctl flow list").text, "the standby has the connection", TIMEOUT_S)
+            site.plug(first, is_plugged=False)
+            self.assertLess(site.request_count, 15, "several requests must follow the failure")
+
+        def plug_in() -> None:
+            unplugging.pop().result()
+            site.plug(first, is_plugged=True)
+            await_roles(first)
+
+        executor, unplugging = self.enterContext(ThreadPoolExecutor()), []
+        hosts = {"": first, "gate1": first, "gate2": second, "both": Everywhere(first, second), "client": site.client}
+        Reader("docs/start/pair.md", hosts, elsewhere={"./scripts/package": "write_packages() replaces it"}, before={
+            "1. Install": lambda: write_packages(first),
+            "neuwerkctl pair status": lambda: await_roles(second),
+            "4. Unplug the active node": lambda: unplugging.append(executor.submit(unplug_during_the_connection)),
+            "5. Plug it in again": plug_in,
+        }).follow()
+
+    def follow_cluster_quick_start(self, site: SharedSite, hosts: dict[str, Machine]) -> None:
+        first, second, third, _ = site.nodes
+
+        def await_revision(machine: Machine, revision: int) -> None:
+            eventually(lambda: re.search(rf'"enforced_revision": *{revision}\b', machine.type("neuwerkctl -o json policy status").text),
+                       f"revision {revision} is enforced", TIMEOUT_S)
+
+        def await_members() -> None:
+            self.await_voters(third, 3)
+            await_revision(second, 1)
+
+        def plug_in() -> None:
+            site.plug(first, is_plugged=True)
+            await_revision(first, 2)
+
+        Reader("docs/start/cluster.md", hosts, elsewhere={"./scripts/package": "write_packages() replaces it"}, before={
+            "1. Install": lambda: write_packages(first),
+            "neuwerkctl cluster info": await_members,
+            "4. Unplug the leader": lambda: site.plug(first, is_plugged=False),
+            "5. Plug it in again": plug_in,
+        }).follow()
+
+    def follow_fabric_guide(self, hosts: dict[str, Machine]) -> None:
+        first, *others = hosts["node1"], hosts["node2"], hosts["node3"]
+
+        def configure_the_others() -> None:
+            """The page's file is for every node, and the reader has saved it on the first."""
+            section = next(step.text for step in steps_of(ROOT / "docs/cluster/fabric.md") if isinstance(step, File))
+            for config in (machine.path("/etc/neuwerk/config.yaml") for machine in others):
+                config.write_text(with_sections(config.read_text(), section))
+
+        def await_output(words: str, wanted: str, count: int) -> None:
+            eventually(lambda: others[-1].type(words).text.count(wanted) == count, f"{wanted} in {words}", TIMEOUT_S)
+
+        Reader("docs/cluster/fabric.md", hosts, before={
+            "systemctl restart neuwerkd": configure_the_others,
+            "neuwerkctl fabric members": lambda: await_output("neuwerkctl fabric members", "alive", 3),
+            "neuwerkctl blocks": lambda: await_output("neuwerkctl blocks", "203.0.113.9/32", 1),
+        }).follow()
+        self.assertIn("203.0.113.9/32", self.run_on(first, "neuwerkctl blocks"))
+
     def test_a_cluster_and_its_certificates(self) -> None:
-        first, second, third, fourth = machines = self.machines(4)
-        for machine in machines[:3]:  # as the tutorial leaves them
-            self.run_on(machine, "systemctl enable --now neuwerk.target")
-        self.run_on(first, "neuwerkctl policy apply policy.yaml")
-        self.run_on(fourth, "mkdir -p -m 700 /var/lib/neuwerk")
+        site = self.enterContext(SharedSite([f"10.0.0.{n}" for n in range(11, 15)], has_management=True))
+        first, second, third, fourth = site.nodes
+        hosts = {"": first, "node1": first, "node2": second, "node3": third, "all": Everywhere(first, second, third), "client": site.client}
+        self.follow_cluster_quick_start(site, hosts)
+        self.follow_fabric_guide(hosts)
+        write_packages(fourth)
+        self.run_on(fourth, "apt install ./build/packages/neuwerk*.deb")
 
         def replace_the_third() -> None:
             """The third node fails and a new one joins, as the page describes."""
@@ -49,7 +130,6 @@ class Several(unittest.TestCase):
             self.run_on(first, f"scp -p /var/lib/neuwerk/bootstrap-token {fourth.address}:/var/lib/neuwerk/")
             self.run_on(fourth, "systemctl start neuwerkd")
 
-        hosts = {"": first, "node1": first, "node2": second, "node3": third}
         Reader("docs/cluster/raft.md", hosts, before={"Losing and replacing a node": replace_the_third}, instead={
             "NODE_ID": "neuwerkctl -o json cluster info | "
                        f"jq -r '.nodes[] | select(.endpoint | startswith(\"{third.address}:\")) | .uuid'",

@@ -21,7 +21,8 @@ from lab.fabric_daemons import (
 )
 from lab.fabric_members import address_of
 
-CACHES, SESSIONS = re.findall(r"```text\n(.*?)```", (ROOT / "docs/cluster/fabric.md").read_text(), re.DOTALL)
+SECTION = (ROOT / "docs/cluster/fabric.md").read_text().partition("\n## Keep state within a region\n")[2].partition("\n## ")[0]
+CACHES, SESSIONS = re.findall(r"```text\n(.*?)```", SECTION, re.DOTALL)
 
 
 def start_with(node: Daemon, lines: str, **keys: str) -> Daemon:

@@ -1,4 +1,4 @@
-"""Tests the lifecycle of the packages on a Debian 12 without compiler and internet, following their page and the tutorial."""
+"""Tests the lifecycle of the packages on a Debian 12 without compiler and internet, following their page, the quick start and the tutorial."""
 import contextlib
 import json
 import shlex
@@ -91,12 +91,13 @@ class Packages(unittest.TestCase):
         resolver: Path = client.path("/etc/resolv.conf")
         resolver.unlink(missing_ok=True)
         resolver.write_text(f"nameserver {FAR}\n")
-        Reader("docs/start/gateway.md", {"": self.vm, "client": client}, elsewhere={
-            "./scripts/build": "from the source", "cmake --install build/release": "from the source",
-            "ifup eth1": "cloud-init has done it", "systemctl disable --now neuwerk.target": "apt does it",
-            "neuwerkd uninstall": "apt does it", "xargs rm <build/release/install_manifest.txt": "apt does it",
+        hosts = {"": self.vm, "client": client}
+        Reader("docs/start/gateway.md", hosts, elsewhere={
+            "./scripts/package": "it has run", "apt install ./build/packages/neuwerk*.deb chrony": "the page of the packages has installed them",
+            "ifup eth1": "cloud-init has done it",
         }, before={"neuwerkctl status": lambda: self.vm.await_success("{ neuwerkctl status || true; } | grep '^poller *pid'"),
                    "neuwerkctl ready": lambda: self.vm.await_success("neuwerkctl ready")}).follow()
+        Reader("docs/start/tutorial.md", hosts).follow()
         self.check_proxy()
         self.check_log_shipper()
         self.vm.hang_up()  # SSH is still reachable

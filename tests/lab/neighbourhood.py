@@ -3,10 +3,12 @@ import atexit
 import contextlib
 import functools
 import os
+import re
 import shutil
 import socket
 import struct
 import subprocess
+import tarfile
 import threading
 from collections.abc import Iterator
 from pathlib import Path
@@ -16,7 +18,7 @@ from lab.hosts import FAR, Host, TcpServer
 from lab.machine import BUILD, ROOT, SCRATCH, Machine
 from lab.pages import File, steps_of
 
-TUTORIAL = ROOT / "docs/start/gateway.md"
+QUICK_START = ROOT / "docs/start/gateway.md"
 SWITCH = "nw-docs-switch"
 OUTSIDE, GATEWAY, CLIENT = "203.0.113.1", "203.0.113.10", "10.0.0.2"
 
@@ -57,8 +59,18 @@ class DnsServer(threading.Thread):
         self._socket.close()
 
 
+def start_machine(stack: contextlib.ExitStack, namespace: str, address: str = "", installed: Path | None = None) -> Machine:
+    """Returns a machine whose resolver is the `DnsServer`."""
+    machine = Machine(Host(namespace), address, installed)
+    stack.callback(machine.close)
+    resolver = machine.path("/etc/resolv.conf")
+    resolver.unlink(missing_ok=True)
+    resolver.write_text(f"nameserver {FAR}\n")
+    return machine
+
+
 class Neighbourhood:
-    """`machine` has eth0 towards the internet and eth1 towards the client, as in the tutorial. `client` is a Machine too.
+    """`machine` has eth0 towards the internet and eth1 towards the client, as in the quick start. `client` is a Machine too.
 
     With an `address` it is also on the network of the `switch()`, where others are.
     """
@@ -76,8 +88,8 @@ class Neighbourhood:
             internet = Host(f"{self.prefix}-internet")
             stack.callback(TcpServer(internet, 80, serve_page).close)
             stack.callback(DnsServer(internet).close)
-            self.client = self._machine(stack, "client")
-            self.machine = self._machine(stack, "appliance", self._address, installation() if self._is_installed else None)
+            self.client = start_machine(stack, f"{self.prefix}-client")
+            self.machine = start_machine(stack, f"{self.prefix}-appliance", self._address, installation() if self._is_installed else None)
             if self._is_installed:
                 self._configure()
             self._stack = stack.pop_all()
@@ -85,14 +97,6 @@ class Neighbourhood:
 
     def __exit__(self, *_: object) -> None:
         self._stack.close()
-
-    def _machine(self, stack: contextlib.ExitStack, host: str, address: str = "", installed: Path | None = None) -> Machine:
-        machine = Machine(Host(f"{self.prefix}-{host}"), address, installed)
-        stack.callback(machine.close)
-        resolver = machine.path("/etc/resolv.conf")
-        resolver.unlink(missing_ok=True)
-        resolver.write_text(f"nameserver {FAR}\n")
-        return machine
 
     def _lay_cables(self) -> None:
         client, machine, internet = (f"{self.prefix}-{host}" for host in ("client", "appliance", "internet"))
@@ -115,8 +119,8 @@ class Neighbourhood:
                 ip -n {machine} address add {self._address}/29 dev eth2""")
 
     def _configure(self) -> None:
-        """Follows the tutorial up to the start of neuwerkd."""
-        for step in steps_of(TUTORIAL):
+        """Follows the quick start up to the start of neuwerkd."""
+        for step in steps_of(QUICK_START):
             if isinstance(step, File):
                 path = self.machine.path(step.name)
                 path.parent.mkdir(parents=True, exist_ok=True)
@@ -148,3 +152,16 @@ def installation() -> Path:
     if done.returncode:
         raise RuntimeError(done.stderr)
     return directory
+
+
+def write_packages(machine: Machine) -> None:
+    """Replaces `./scripts/package`. The file is a tar archive of the installation, which the stand-in for apt unpacks."""
+    answer = machine.type("rm -rf build/packages && mkdir -p build/packages")
+    assert answer.code == 0, answer.text
+    tmpfiles = (ROOT / "userspace/packaging/debian/neuwerk.tmpfiles").read_text()
+    with tarfile.open(machine.path("build/packages/neuwerk_test.deb"), "w") as package:
+        package.add(installation() / "usr", "usr")
+        for path, mode in re.findall(r"^d /(\S+) (\d+)", tmpfiles, re.MULTILINE):
+            directory = tarfile.TarInfo(path)
+            directory.type, directory.mode = tarfile.DIRTYPE, int(mode, 8)
+            package.addfile(directory)
