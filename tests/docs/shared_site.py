@@ -27,7 +27,7 @@ class Everywhere(Machine):
 
 
 class SharedSite(contextlib.ExitStack):
-    """Node n has 203.0.113.n outside, and 192.0.2.(10 + n) on the management network. Neuwerk is not installed.
+    """Node n has 203.0.113.n outside, and 192.168.9.(10 + n) on the management network. Neuwerk is not installed.
 
     The client has no route. `request_count` counts the requests that the web server has answered.
     """
@@ -57,12 +57,12 @@ class SharedSite(contextlib.ExitStack):
         shell("; ".join(f"ip -n {SWITCH} link set {port} {'up' if is_plugged else 'down'}" for port in self._ports[node]))
 
     def _add_node(self, number: int, inside: str) -> Machine:
-        host, management = f"node{number}", f"192.0.2.{10 + number}"
+        host, management = f"node{number}", f"192.168.9.{10 + number}"
         self.enter_context(namespace(f"{PREFIX}-{host}"))
         self.callback(shell, f"nw_end_processes {PREFIX}-{host}")
         ports = [self._connect(host, OUTSIDE, f"203.0.113.{number}/24"), self._connect(host, INSIDE, f"{inside}/24")]
         if self._has_management:
-            ports.append(self._connect(host, MANAGEMENT, f"{management}/29"))
+            ports.append(self._connect(host, MANAGEMENT, f"{management}/24"))
         shell(f"ip -n {PREFIX}-{host} route add default via {GATEWAY}")
         node = start_machine(self, f"{PREFIX}-{host}", management if self._has_management else inside)
         self._ports[node] = ports

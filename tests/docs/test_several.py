@@ -65,6 +65,7 @@ class Several(unittest.TestCase):
         hosts = {"": first, "gate1": first, "gate2": second, "both": Everywhere(first, second), "client": site.client}
         Reader("docs/start/pair.md", hosts, elsewhere={"./scripts/package": "write_packages() replaces it"}, before={
             "1. Install": lambda: write_packages(first),
+            "3. Apply a policy": lambda: eventually(lambda: "2 of 2 members" in first.type("neuwerkctl cluster info").text, "the nodes meet", TIMEOUT_S),
             "neuwerkctl pair status": lambda: await_roles(second),
             "4. Unplug the active node": lambda: unplugging.append(executor.submit(unplug_during_the_connection)),
             "5. Plug it in again": plug_in,
@@ -80,6 +81,7 @@ class Several(unittest.TestCase):
         def await_members() -> None:
             self.await_voters(third, 3)
             await_revision(second, 1)
+            eventually(lambda: "the loss of 1 more" in third.type("neuwerkctl cluster info").text, "all are connected", TIMEOUT_S)
 
         def plug_in() -> None:
             site.plug(first, is_plugged=True)
