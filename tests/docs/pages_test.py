@@ -1,9 +1,11 @@
-"""Tests how a page is parsed into files, commands and expected output."""
+"""Tests how a page is parsed into files, commands and expected output, and that no guide lacks a test."""
 import tempfile
 import unittest
 from pathlib import Path
 
-from lab.pages import Command, File, Step, steps_of
+from guides import for_one_appliance, with_commands, without_test
+from lab.machine import ROOT
+from lab.pages import Command, File, Step, has_commands, steps_of
 
 
 class Pages(unittest.TestCase):
@@ -31,6 +33,23 @@ class Pages(unittest.TestCase):
             self.assertTrue(promised.is_kept_by(answer), answer)
         for answer in ("", "CHECK STATE\n", "CHECKS STATE\npid 7 ends\n", "before\nCHECK STATE\npid 7 ends\n"):
             self.assertFalse(promised.is_kept_by(answer), answer)
+
+    def test_files_and_text_are_not_commands(self) -> None:
+        page = Path(self.enterContext(tempfile.TemporaryDirectory())) / "page.md"
+        page.write_text("```yaml\nx: 1\n```\n```text\n$ ls\n```\n")
+        self.assertFalse(has_commands(page))
+        page.write_text(page.read_text() + "```console\n$ ls\n```\n")
+        self.assertTrue(has_commands(page))
+
+
+class Guides(unittest.TestCase):
+    def test_every_guide_with_commands_has_a_test(self) -> None:
+        self.assertIn("docs/operate/logs.md", for_one_appliance())
+        self.assertEqual(without_test(with_commands(), list(ROOT.glob("tests/*/test_*.py"))), [])
+
+    def test_a_guide_that_no_test_names_is_reported(self) -> None:
+        guides = ["docs/cluster/new.md", "docs/install/aws.md", "docs/operate/logs.md"]
+        self.assertEqual(without_test(guides, [ROOT / "tests/docs/test_alone.py"]), ["docs/cluster/new.md"])
 
 
 if __name__ == "__main__":

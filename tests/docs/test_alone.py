@@ -1,20 +1,13 @@
-"""Follows the README and the how-to pages that need one running appliance and have no test of their own."""
+"""Follows the README and the guides that need one running appliance and have no test of their own."""
 import re
 import shutil
 import unittest
 
+from guides import for_one_appliance
 from lab.appliance import eventually, main
 from lab.machine import BUILD, ROOT
 from lab.neighbourhood import Neighbourhood
 from lab.reader import Reader, pages
-
-ELSEWHERE = {"docs/start/gateway.md", "docs/operate/backup.md", "docs/cluster/raft.md",
-             "docs/secure/certificates.md", "docs/migrate/earlier-products.md", "docs/cluster/distribution.md",
-             "docs/install/packages.md", "docs/install/image.md", "docs/operate/troubleshooting.md",
-             "docs/policy/hostnames.md", "docs/policy/examples.md", "docs/operate/monitoring.md",
-             "docs/operate/terraform.md", "docs/cluster/leaderless.md", "docs/cluster/pair.md",
-             "docs/policy/interception.md", "docs/cluster/fabric.md", "docs/migrate/squid.md",
-             "docs/install/archive.md", "docs/start/container.md"}
 
 
 class Alone(unittest.TestCase):
@@ -22,13 +15,21 @@ class Alone(unittest.TestCase):
     def setUpClass(cls) -> None:
         around = cls.enterClassContext(Neighbourhood("alone"))
         cls.machine, cls.hosts = around.machine, {"": around.machine, "client": around.client, "workstation": around.client}
-        cls.run_all("systemctl start neuwerkd", "neuwerkctl policy apply policy.yaml")
+        cls.run_all("systemctl start neuwerkd", "neuwerkctl policy apply policy.yaml",
+                    "mkdir ~/initial && cp policy.yaml /etc/neuwerk/config.yaml ~/initial/")
 
     @classmethod
     def run_all(cls, *commands: str) -> None:
         for words in commands:
             answer = cls.machine.type(words)
             assert answer.code == 0, answer.text
+
+    def reset(self) -> None:
+        """Restores the first configuration and policy, so that no page depends on the page before it."""
+        self.run_all("rm -rf ~/.config/neuwerk; neuwerkctl policy confirm >/dev/null 2>&1; cp ~/initial/policy.yaml .",
+                     "cmp -s {~/initial,/etc/neuwerk}/config.yaml || "
+                     "{ cp ~/initial/config.yaml /etc/neuwerk/ && systemctl restart neuwerkd; }",
+                     "neuwerkctl policy apply --yes policy.yaml")
 
     def prepare_workstation(self) -> None:
         """The reader installs neuwerkctl on a client, and copies the token and the CA certificate to it."""
@@ -56,7 +57,8 @@ class Alone(unittest.TestCase):
                 "sudo neuwerkctl run --allow pypi.org --allow files.pythonhosted.org -- .venv/bin/pip install requests": "tests/sandbox has a package index",
             }, "before": {"neuwerkctl dns explain --from 10.0.0.2 api.example.com": self.check_readme_policy}},
             "docs/policy/changes.md": {
-                "before": {"2. Review the findings": self.somebody_uses_the_old_service},
+                "before": {"Review the findings": self.somebody_uses_the_old_service},
+                "instead": {"REVISION": "neuwerkctl policy history | awk '/no direct mail/ {print $1; exit}'"},
             },
             "docs/policy/kubernetes.md": {
                 "elsewhere": dict.fromkeys(("kubectl apply -f /usr/share/doc/neuwerk/examples/kubernetes-rbac.yaml",
@@ -70,24 +72,26 @@ class Alone(unittest.TestCase):
                             "OLD_KID": "neuwerkctl -o json auth key list | jq -r '.[0].kid'"},
             },
         }
-        for path in pages():
-            page = str(path.relative_to(ROOT))
-            if page in ELSEWHERE:
-                continue
+        self.assertLessEqual(set(reader_options), set(for_one_appliance()))
+        for page in for_one_appliance():
             with self.subTest(page):
                 Reader(page, self.hosts, **reader_options.get(page, {})).follow()
-            self.run_all("rm -rf ~/.config/neuwerk; neuwerkctl policy confirm >/dev/null 2>&1; neuwerkctl policy get >/dev/null")
+            self.reset()
 
     def test_commands_inside_sentences_are_ones_that_neuwerkctl_knows(self) -> None:
-        """The commands run without a daemon, and exit code 2 means a usage error. A bare command name may lack its arguments."""
+        """The commands run without a daemon, and exit code 2 means a usage error.
+
+        A bare command name may lack its arguments, or the terminal on which it would ask for them.
+        """
         said = {(str(page.relative_to(ROOT)), re.sub(r"<[^>]*>", "X", words).replace("REVISION", "1"))
-                for page in [*pages(), *(ROOT / "docs" / "explanation").glob("*.md")]
+                for page in pages()
                 for words in re.findall(r"`(neuwerkctl [a-z][^`…|>]*)`", page.read_text())}
         self.assertGreater(len(said), 15)
         self.machine.path("asked").write_text("".join(f"{page}: {words}\n" for page, words in sorted(said)))
         wrong = self.machine.type("""export NEUWERK_SOCKET=/nowhere; while read -r page words; do
-            said=$(bash -c "$words" 2>&1 </dev/null) || [ $? != 2 ] || grep -q missing <<<"$said" || echo "$page $words"
-            done <asked""")
+            said=$(bash -c "$words" 2>&1 </dev/null) || [ $? != 2 ] || grep -qE 'missing|without a terminal' <<<"$said" ||
+                echo "$page $words"
+            done <asked""", patience_s=300)
         self.assertEqual(wrong.text, "")
 
 

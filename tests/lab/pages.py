@@ -6,11 +6,13 @@
   alone on a line for any number of lines. A block without such a line is commands only.
 """
 import re
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
 FENCE = re.compile(r"^```(\w*)\s*$")
 PROMPT = re.compile(r"^([a-z][\w-]*)?\$ (.*)$")
+FILE_KINDS = ("yaml", "json", "conf")
 FILE_NAME = re.compile(r"`([\w./~-]+\.(?:ya?ml|json|conf)|/etc/[\w./-]+)`")
 
 
@@ -46,6 +48,19 @@ class File(Step):
     text: str
 
 
+@dataclass
+class Block:
+    """A fenced code block."""
+    kind: str
+    lines: list[str]
+    line: int  # the number of the first of `lines`
+    heading: str
+    text_before: str  # since the heading
+
+    def commands(self) -> list[Command]:
+        return [] if self.kind in (*FILE_KINDS, "text") else commands_of(self.lines, self.line, self.heading)
+
+
 def commands_of(lines: list[str], first: int, heading: str) -> list[Command]:
     prompts = any(PROMPT.match(line) for line in lines)
     found: list[Command] = []
@@ -64,10 +79,9 @@ def commands_of(lines: list[str], first: int, heading: str) -> list[Command]:
     return found
 
 
-def steps_of(page: Path) -> list[Step]:
-    steps: list[Step] = []
+def blocks_of(page: Path) -> Iterator[Block]:
     heading, said, kind = "", "", None
-    block: list[str] = []
+    lines: list[str] = []
     for number, line in enumerate(page.read_text().splitlines(), 1):
         fence = FENCE.match(line.strip())
         if kind is None and not fence:
@@ -75,17 +89,26 @@ def steps_of(page: Path) -> list[Step]:
                 heading = line.strip("# ")
             said = line if line.startswith("#") else said + " " + line
         elif kind is None:
-            kind, block = fence[1], []
+            kind, lines = fence[1], []
         elif not fence:
-            block.append(line)
+            lines.append(line)
         else:
-            first = number - len(block)
-            if kind in ("yaml", "json", "conf"):
-                names = FILE_NAME.findall(said)
-                if not names:
-                    raise ValueError(f"{page.name}:{first}: the text before this file does not say where to save it")
-                steps.append(File(first, "", heading, names[-1], "\n".join(block) + "\n"))
-            elif kind != "text":
-                steps += commands_of(block, first, heading)
+            yield Block(kind, lines, number - len(lines), heading, said)
             kind = None
+
+
+def has_commands(page: Path) -> bool:
+    """A page without commands is only read, so its YAML blocks need no file names."""
+    return any(block.commands() for block in blocks_of(page))
+
+
+def steps_of(page: Path) -> list[Step]:
+    steps: list[Step] = []
+    for block in blocks_of(page):
+        if block.kind in FILE_KINDS:
+            names = FILE_NAME.findall(block.text_before)
+            if not names:
+                raise ValueError(f"{page.name}:{block.line}: the text before this file does not say where to save it")
+            steps.append(File(block.line, "", block.heading, names[-1], "\n".join(block.lines) + "\n"))
+        steps += block.commands()
     return steps

@@ -98,5 +98,6 @@ class Reader:
 
 
 def pages() -> list[Path]:
-    """Returns the pages that must run: the README, the tutorial and the how-to guides."""
-    return [ROOT / "README.md", *sorted((ROOT / "docs/tutorial").glob("*.md")), *sorted((ROOT / "docs/how-to").glob("*.md"))]
+    """Returns the README and the guides. Every folder of docs/ has guides, except the reference and the internals."""
+    guides = (page for page in ROOT.glob("docs/*/*.md") if page.parent.name not in ("reference", "internals"))
+    return [ROOT / "README.md", *sorted(guides)]
