@@ -1,4 +1,4 @@
-"""Follows the pages on hostnames, troubleshooting, example policies, Terraform and monitoring on one appliance.
+"""Follows the pages on hostnames, the history, troubleshooting, example policies, Terraform and monitoring on one appliance.
 
 The numbered cases run in order, because each page continues from the one before.
 """
@@ -9,7 +9,7 @@ import unittest
 from collections import defaultdict
 
 from lab.appliance import eventually, main, shell
-from lab.hosts import FAR, Host
+from lab.hosts import FAR, Host, TcpServer, echo
 from lab.machine import ROOT
 from lab.neighbourhood import CLIENT, Neighbourhood
 from lab.reader import Reader, with_sections
@@ -50,6 +50,7 @@ class Operations(unittest.TestCase):
             "--host-record=edge.cdn.test,198.51.100.11", "--cname=alias.example.org,edge.cdn.test"),
             stderr=subprocess.PIPE, text=True))
         cls.addClassCleanup(upstream.kill)
+        cls.addClassCleanup(TcpServer(internet, 443, echo).close)
         assert "started" in upstream.stderr.readline()
         cls.run_command("systemctl start neuwerkd")
         eventually(lambda: cls.machine.type("neuwerkctl policy apply --yes policy.yaml").code == 0, "a policy", TIMEOUT_S)
@@ -61,7 +62,7 @@ class Operations(unittest.TestCase):
         return answer.text
 
     def follow(self, page: str, **options: dict) -> None:
-        Reader(f"docs/how-to/{page}.md", {"": self.machine, "client": self.client}, **options).follow()
+        Reader(page, {"": self.machine, "client": self.client}, **options).follow()
 
     def await_ready(self) -> None:
         """Also waits for the newest policy: a write returns after two seconds even if it is not enforced yet."""
@@ -78,6 +79,9 @@ class Operations(unittest.TestCase):
             return subject in self.run_command("neuwerkctl audit list")
         eventually(is_found, f"a finding for {subject}", TIMEOUT_S)
 
+    def await_record(self, subject: str) -> None:
+        eventually(lambda: subject in self.run_command("neuwerkctl history"), f"a record of {subject}", TIMEOUT_S)
+
     def restart_with(self, sections: str) -> None:
         config = self.machine.path("/etc/neuwerk/config.yaml")
         config.write_text(with_sections(config.read_text(), sections))
@@ -91,8 +95,8 @@ class Operations(unittest.TestCase):
         return json.loads(self.machine.type(question).text)["allowed"]
 
     def test_1_hostnames(self) -> None:
-        self.follow("hostnames", before={"2. Write the policy": self.await_ready,
-                                         "3. Point the clients at the proxy": self.await_ready})
+        self.follow("docs/policy/hostnames.md",
+                    before={"2. Write the policy": self.await_ready, "3. Point the clients at the proxy": self.await_ready})
         self.assertFalse(self.is_open(FAR, 22))
         self.assertFalse(self.is_open("198.51.100.11", 443))
         self.assertIn("edge.cdn.test", self.resolve("alias.example.org"))
@@ -100,10 +104,20 @@ class Operations(unittest.TestCase):
         loose = self.machine.type("sed 's/hosts: .example.com.,//' hostnames.yaml | neuwerkctl policy test -")
         self.assertEqual(loose.code, 3, f"the tests of the policy notice a rule without its names: {loose.text}")
 
+    def test_2_history(self) -> None:
+        self.follow("docs/operate/history.md",
+                    before={"neuwerkctl history --client 10.0.0.2 --since 1h": lambda: self.await_record("tracker.example.net")})
+        self.assertIn("tracker.example.net", self.machine.path("week.csv").read_text())
+        self.await_ready()
+
     def test_2_troubleshooting(self) -> None:
         self.await_finding("downloads.example.net", "dig downloads.example.net")
         self.await_finding("198.51.100.20:443", "curl --max-time 1 https://198.51.100.20/")
-        self.follow("troubleshooting", before={"1. Check the appliance": self.await_ready})
+        self.follow("docs/operate/troubleshooting.md", before={
+            "1. Look in the history": lambda: self.await_record("198.51.100.20"),
+            "2. Check the appliance": self.await_ready,
+            "neuwerkctl history --client 10.0.0.2 --verdict denied --port 443 --name other.example.net":
+                lambda: self.await_record("other.example.net")})
         self.assertIn("dns.allow_private_answers", self.resolve("intranet.example.org"))
         self.await_finding("tls_deny", f"curl --max-time 1 --resolve other.test:80:{FAR} https://other.test:80/")
 
@@ -124,7 +138,8 @@ class Operations(unittest.TestCase):
 
     def test_4_policy_examples(self) -> None:
         """`tests:` cannot cover hostname rules, so each example is also applied."""
-        self.follow("policy-examples", before={"neuwerkctl dns explain --from 10.0.0.2 git.example.com": self.await_ready})
+        self.follow("docs/policy/examples.md",
+                    before={"neuwerkctl dns explain --from 10.0.0.2 git.example.com": self.await_ready})
         for file, allowed, denied in (("ci.yaml", "npm.packages.example.com", "example.net"),
                                       ("office.yaml", "example.org", "www.paste.example.net"),
                                       ("servers.yaml", "api.payments.example.com", "payments.example.com")):
@@ -138,8 +153,8 @@ class Operations(unittest.TestCase):
 
     def test_5_terraform(self) -> None:
         """Sends the provider's request with the three files that the page creates."""
-        self.follow("terraform", elsewhere={f"terraform {verb}": "Debian has neither Terraform nor the provider"
-                                            for verb in ("init", "apply")})
+        self.follow("docs/operate/terraform.md",
+                    elsewhere={f"terraform {verb}": "Debian has neither Terraform nor the provider" for verb in ("init", "apply")})
         policy = json.loads(self.machine.path("policy.json").read_text())
         self.machine.path("request.json").write_text(json.dumps({"name": "site", "mode": "enforce", "policy": policy}))
         before = json.loads(self.run_command("neuwerkctl -o json policy get"))
@@ -159,7 +174,8 @@ class Operations(unittest.TestCase):
         self.run_command("neuwerkctl policy apply open.json")
         self.client.type(f"curl --max-time 1 http://{FAR}/")  # Under a hosts rule, the proxy would carry it, without a flow.
         pages = self.scrape('dp_flow_opens_total{proto="tcp"', "127.0.0.1")
-        self.follow("monitoring", before={"curl --silent http://10.0.0.1:8080/metrics | grep ^node_ready": self.await_ready},
+        self.follow("docs/operate/monitoring.md",
+                    before={"curl --silent http://10.0.0.1:8080/metrics | grep ^node_ready": self.await_ready},
                     elsewhere={"promtool check config prometheus.yml": "monitoring_test.py runs it",
                                "promtool test rules alerts_test.yaml": "monitoring_test.py runs it"})
         self.run_command("neuwerkctl cluster token create --kid k1")
