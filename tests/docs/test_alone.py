@@ -53,8 +53,6 @@ class Alone(unittest.TestCase):
             "README.md": {"elsewhere": {
                 "./scripts/demo": "it builds the programs and makes its own namespaces",
                 "./scripts/test": "it runs this test",
-                "python3 -m venv .venv": "only the next command needs it",
-                "sudo neuwerkctl run --allow pypi.org --allow files.pythonhosted.org -- .venv/bin/pip install requests": "tests/sandbox has a package index",
             }, "before": {"neuwerkctl dns explain --from 10.0.0.2 api.example.com": self.check_readme_policy}},
             "docs/policy/changes.md": {
                 "before": {"Review the findings": self.somebody_uses_the_old_service},
