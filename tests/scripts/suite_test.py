@@ -172,7 +172,7 @@ class Selection(unittest.TestCase):
 
 
 class Rotation(unittest.TestCase):
-    """Simulates 25 CI runs in which every path has changed."""
+    """Simulates CI runs in which every path has changed."""
 
     def never_started(self, turns, spare_minutes, keeps_machine):
         changed, last_run = {Path(f"{prefix}x") for shard in shards.SHARDS for prefix in shard.paths}, {}
@@ -186,7 +186,7 @@ class Rotation(unittest.TestCase):
 
     def test_every_shard_starts_on_one_machine_whatever_the_commit_counts(self):
         for seed, spare_minutes in itertools.product(range(5), (20, 45)):
-            turns = sorted(random.Random(seed).sample(range(1000), 25))
+            turns = sorted(random.Random(seed).sample(range(1000), 30))
             self.assertEqual(self.never_started(turns, spare_minutes, keeps_machine=True), [], seed)
 
     def test_every_shard_starts_if_each_commit_gets_a_new_machine(self):
