@@ -1,5 +1,4 @@
 # The commands of neuwerkctl.
-nw_paths(manual_test.cpp NW_REFERENCE=docs/reference)
 nw_module(cli LINK nw_cli_capture nw_cli_sandbox nw_cli_session nw_crypto nw_feed_formats)
 if(TARGET cli_test)
 	# gRPC and abseil are not built with TSan: what it sees inside them is not ours.

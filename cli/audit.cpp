@@ -106,38 +106,13 @@ Result<> tap(const Session &session)
 			      [&](const StreamEvent &event) { return render_report(event, session.style); });
 }
 
-Option filter(const char *name, const char *value, const char *help)
-{
-	return {.name = name, .value = value, .help = help, .repeated = true};
-}
-
 } // namespace
 
-std::vector<Command> audit_commands()
+std::vector<Handler> audit_handlers()
 {
 	return {
 		{.words = "audit list",
-		 .help = "List denied and audited traffic, newest first",
-		 .options = with_traffic_filters(
-			 {{.name = "--type",
-			   .value = "TYPE",
-			   .help = "Filter by type (repeatable)",
-			   .choices = {"dns_deny", "l4_deny", "tls_deny", "icmp_deny", "auth_sso",
-				       "nat_exhausted", "admission_deny", "blocked"},
-			   .repeated = true},
-			  filter("--group", "GROUP", "Filter by source group (repeatable)"),
-			  filter("--policy-id", "UUID", "Filter by policy ID (repeatable)"),
-			  {.name = "--days", .value = "DAYS", .help = "Only the last DAYS days"},
-			  {.name = "--since",
-			   .value = "TIME",
-			   .help = "Start time, such as 1h, 2026-12-20 or '2026-12-20 14:30'"},
-			  {.name = "--until", .value = "TIME", .help = "End time, written like --since"},
-			  {.name = "-n,--limit",
-			   .value = "LIMIT",
-			   .help = "Maximum number of findings (default 500)",
-			   .max = 10000,
-			   .min = 1}}),
-		 .run = [](Session &session) { return list_findings(session); },
+		 .run = list_findings,
 		 .check = [](const Words &words) -> Result<> {
 			 for (const std::string &source : words.all("--from"))
 				 if (parse_time_s(source, 0))
@@ -149,16 +124,7 @@ std::vector<Command> audit_commands()
 			 const auto range = range_of(words, 0); // whether they are times at all
 			 return range ? Result<>{} : tl::unexpected(range.error());
 		 }},
-		{.words = "wiretap",
-		 .help = "Stream live flows with their packet counts",
-		 .options = {filter("--src-cidr", "CIDR", "Filter by source network (repeatable)"),
-			     filter("--dst-cidr", "CIDR", "Filter by destination network (repeatable)"),
-			     filter("--hostname", "REGEX", "Filter by hostname (repeatable)"),
-			     filter("--proto", "PROTOCOL", "Filter by protocol name or number (repeatable)"),
-			     filter("--src-port", "PORT", "Filter by port or range (1000-2000)"),
-			     filter("--dst-port", "PORT", "Filter by port or range (1000-2000)"),
-			     count_option()},
-		 .run = [](Session &session) { return tap(session); }},
+		{.words = "wiretap", .run = tap},
 	};
 }
 

@@ -139,30 +139,12 @@ Result<> check_target(const Words &words)
 	return {};
 }
 
-std::vector<Option> with_target(std::vector<Option> options)
-{
-	options.push_back({.name = "--http-tls-dir",
-			   .value = "DIRECTORY",
-			   .help = "Use the local socket (the default); DIRECTORY is ignored",
-			   .is_file = true});
-	options.push_back({.name = "--cluster-addr",
-			   .value = "HOST:PORT",
-			   .help = "Connect to the advertised cluster listener of any member"});
-	options.push_back({.name = "--cluster-tls-dir",
-			   .value = "DIRECTORY",
-			   .help = "Certificates for --cluster-addr (default /var/lib/neuwerk/cluster/tls)",
-			   .is_file = true});
-	return options;
-}
-
 } // namespace
 
-std::vector<Command> auth_commands()
+std::vector<Handler> auth_handlers()
 {
 	return {
 		{.words = "auth key list",
-		 .help = "List the signing keys",
-		 .options = with_target({}),
 		 .run =
 			 [](Session &session) {
 				 return session.show(keys_path, [&](const Json &answer) {
@@ -172,8 +154,6 @@ std::vector<Command> auth_commands()
 		 .check = check_target,
 		 .local = true},
 		{.words = "auth key rotate",
-		 .help = "Create a new signing key; existing tokens stay valid",
-		 .options = with_target({}),
 		 .run =
 			 [](Session &session) {
 				 return session.send("POST", keys_path + "/rotate", {}, [&](const Json &key) {
@@ -182,25 +162,9 @@ std::vector<Command> auth_commands()
 			 },
 		 .check = check_target,
 		 .local = true},
-		{.words = "auth key retire",
-		 .help = "Retire a key and invalidate every token that it signed",
-		 .options = with_target(
-			 {{.name = "KID", .help = "Key ID from `auth key list`", .required = true}}),
-		 .run = [](Session &session) { return retire(session); },
-		 .check = check_target,
-		 .local = true},
+		{.words = "auth key retire", .run = retire, .check = check_target, .local = true},
 		{.words = "auth token mint",
-		 .help = "Create and print a user token (read-only by default)",
-		 .options = with_target(
-			 {{.name = "--sub", .value = "ID", .help = "User name (subject)", .required = true},
-			  {.name = "--ttl",
-			   .value = "DURATION",
-			   .help = "Lifetime, such as 12h or 30d (default 90d; 1h with --cluster-addr)"},
-			  {.name = "--kid", .value = "KID", .help = "ID of the key to sign with"},
-			  {.name = "--roles",
-			   .value = "ROLES",
-			   .help = "Comma-separated roles: admin, readonly, cluster.view, cache.NAME"}}),
-		 .run = [](Session &session) { return mint(session); },
+		 .run = mint,
 		 .check =
 			 [](const Words &words) {
 				 Result<> checked = check_target(words);
@@ -209,12 +173,7 @@ std::vector<Command> auth_commands()
 				 return checked ? check_ttl(words) : checked;
 			 },
 		 .local = true},
-		{.words = "auth token revoke",
-		 .help = "Revoke a token that you have a copy of",
-		 .options = {{.name = "TOKEN",
-			      .help = "Token or token ID, or - for stdin",
-			      .required = true}},
-		 .run = revoke_user_token},
+		{.words = "auth token revoke", .run = revoke_user_token},
 	};
 }
 

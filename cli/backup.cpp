@@ -61,35 +61,11 @@ Result<> check_restore(const Words &words)
 
 } // namespace
 
-std::vector<Command> backup_commands()
+std::vector<Handler> backup_handlers()
 {
-	std::vector<Option> options = neuwerkd_options();
-	for (const Option &own :
-	     std::vector<Option>{{.name = "--from-state",
-	     .help = "Restore from the data on this node, the last survivor of its cluster"},
-				 {.name = "--set-aside",
-				 .help = "Rename existing data before restoring; nothing is deleted"},
-				 {.name = "--check",
-				 .help = "Only verify and describe the backup; neuwerkd may be running"},
-				 {.name = "FILE", .help = "Backup file", .is_file = true}})
-		options.push_back(own);
 	return {
-		{.words = "cluster backup",
-		 .help = "Back up a running cluster or standalone node to a file",
-		 .options = {{.name = "--output",
-			      .value = "PATH",
-			      .help = "Output file, replaced if it exists, or - for stdout "
-				      "(default neuwerk-backup-<time>.tar)",
-			      .is_file = true},
-			     {.name = "--local",
-			      .help = "Back up this node's copy, which needs no quorum but may be stale"}},
-		 .run = [](Session &session) { return take(session); }},
-		{.words = "cluster restore",
-		 .help = "Restore a backup on this host as a single node; stop neuwerkd first",
-		 .options = options,
-		 .run = [](Session &session) { return restore(session); },
-		 .check = check_restore,
-		 .offline = true},
+		{.words = "cluster backup", .run = take},
+		{.words = "cluster restore", .run = restore, .check = check_restore, .offline = true},
 	};
 }
 

@@ -4,9 +4,8 @@
 
 namespace neuwerk::cli {
 
-std::vector<Command> block_commands()
+std::vector<Handler> block_handlers()
 {
-	const Option address{.name = "ADDRESS", .help = "IPv4 or IPv6 address or network", .required = true};
 	const auto list = [](Session &session) {
 		return session.show("/api/v1/blocks", as_list(session.style,
 							      {{"NETWORK", "network"},
@@ -18,16 +17,6 @@ std::vector<Command> block_commands()
 	};
 	return {
 		{.words = "block",
-		 .help = "Temporarily block all traffic to and from an address",
-		 .options = {address,
-			     {.name = "--for",
-			      .value = "DURATION",
-			      .help = "Duration of the block, at most 24h",
-			      .required = true},
-			     {.name = "--reason",
-			      .value = "TEXT",
-			      .help = "Reason, shown by `blocks` (default: that of the active block)"},
-			     fabric_option("Send to this fabric only (default all)")},
 		 .run =
 			 [](Session &session) {
 				 return emit_event(session, "block.ip", session.words.get("ADDRESS"),
@@ -35,13 +24,11 @@ std::vector<Command> block_commands()
 			 },
 		 .check = check_for},
 		{.words = "unblock",
-		 .help = "Remove a block",
-		 .options = {address, fabric_option("Send to this fabric only (default all)")},
 		 .run =
 			 [](Session &session) {
 				 return emit_event(session, "unblock.ip", session.words.get("ADDRESS"), "");
 			 }},
-		{.words = "blocks", .help = "List the active blocks", .run = list},
+		{.words = "blocks", .run = list},
 	};
 }
 

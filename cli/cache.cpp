@@ -29,10 +29,8 @@ Result<> put_entry(Session &session)
 
 } // namespace
 
-std::vector<Command> cache_commands()
+std::vector<Handler> cache_handlers()
 {
-	const Option cache{.name = "CACHE", .help = "Cache name from config.yaml", .required = true};
-	const Option key{.name = "KEY", .help = "Key of the entry", .required = true};
 	const auto get = [](Session &session) {
 		return session.client().get(entry_path(session.words)).map([&](const Answer &answer) {
 			session.print(answer.response.body);
@@ -44,21 +42,9 @@ std::vector<Command> cache_commands()
 		});
 	};
 	return {
-		{.words = "cache get",
-		 .help = "Print the value of a cache entry",
-		 .options = {cache, key},
-		 .run = get},
-		{.words = "cache put",
-		 .help = "Write a cache entry",
-		 .options = {cache,
-			     key,
-			     {.name = "FILE", .help = "Value file", .required = true, .is_file = true},
-			     {.name = "--for",
-			      .value = "DURATION",
-			      .help = "Lifetime of the entry (default 1h, at most 24h)"}},
-		 .run = put_entry,
-		 .check = check_for},
-		{.words = "cache delete", .help = "Delete an entry", .options = {cache, key}, .run = erase},
+		{.words = "cache get", .run = get},
+		{.words = "cache put", .run = put_entry, .check = check_for},
+		{.words = "cache delete", .run = erase},
 	};
 }
 

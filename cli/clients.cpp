@@ -79,20 +79,11 @@ Result<> list_clients(Session &session)
 
 } // namespace
 
-std::vector<Command> clients_commands()
+std::vector<Handler> clients_handlers()
 {
-	const Option address{.name = "ADDRESS", .help = "Address of the client", .required = true};
-	return {{.words = "client list",
-		 .help = "List the most recent clients in the history",
-		 .run = list_clients},
-		{.words = "client show",
-		 .help = "Show a client's destinations and denials, by default for 24 hours",
-		 .options = {address, since_option(), until_option()},
-		 .run = show_client},
-		{.words = "client label",
-		 .help = "Name a client",
-		 .options = {address, {.name = "LABEL", .help = "Name; without one, the label is removed"}},
-		 .run = label_client}};
+	return {{.words = "client list", .run = list_clients},
+		{.words = "client show", .run = show_client},
+		{.words = "client label", .run = label_client}};
 }
 
 } // namespace neuwerk::cli

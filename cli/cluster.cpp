@@ -170,46 +170,21 @@ Result<> check_voters(const Words &words)
 	return check_target(words);
 }
 
-const Option http_option{
-	.name = "--http-addr", .value = "IP:PORT", .help = "Connect to this node over HTTPS; needs --token"};
-const Option force_option{.name = "--force",
-			  .help = "Allow removing the leader, or having fewer than min_voters"};
-
 } // namespace
 
-std::vector<Command> cluster_commands()
+std::vector<Handler> cluster_handlers()
 {
 	return {
 		{.words = "cluster members list",
-		 .help = "List the cluster members",
-		 .options = {http_option, {.name = "--force", .help = "Not valid for this command"}},
-		 .run = [](Session &session) { return list_members(session); },
+		 .run = list_members,
 		 .check = [](const Words &words) -> Result<> {
 			 if (words.has("--force"))
 				 return fail(ErrorKind::invalid_argument,
 					     "--force is only valid for mutating cluster commands");
 			 return check_target(words);
 		 }},
-		{.words = "cluster members remove",
-		 .help = "Remove a node from the cluster",
-		 .options = {http_option,
-			     force_option,
-			     {.name = "NODE_ID",
-			      .help = "Node ID from `cluster members list` or `cluster info`",
-			      .required = true,
-			      .missing = "members remove requires <node-id>"}},
-		 .run = [](Session &session) { return remove_member(session); },
-		 .check = check_removal},
-		{.words = "cluster voters set",
-		 .help = "Replace the set of voting members",
-		 .options = {http_option,
-			     force_option,
-			     {.name = "--ids",
-			      .value = "ID,ID",
-			      .help = "Comma-separated node IDs",
-			      .required = true}},
-		 .run = [](Session &session) { return set_voters(session); },
-		 .check = check_voters},
+		{.words = "cluster members remove", .run = remove_member, .check = check_removal},
+		{.words = "cluster voters set", .run = set_voters, .check = check_voters},
 	};
 }
 

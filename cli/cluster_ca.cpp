@@ -55,22 +55,16 @@ Result<> rotate(const Session &session)
 
 } // namespace
 
-std::vector<Command> cluster_ca_commands()
+std::vector<Handler> cluster_ca_handlers()
 {
 	return {
 		{.words = "cluster ca show",
-		 .help = "Show the cluster CA and the progress of a rotation",
 		 .run =
 			 [](Session &session) {
 				 return administer(session, "ca-show", "", render_ca(session.style));
 			 }},
-		{.words = "cluster ca rotate",
-		 .help = "Replace the cluster CA and renew all node certificates",
-		 .options = {{.name = "--without-missing",
-			      .help = "Continue a rotation without the nodes that it is waiting for"}},
-		 .run = [](Session &session) { return rotate(session); }},
+		{.words = "cluster ca rotate", .run = rotate},
 		{.words = "cluster plan clear",
-		 .help = "Delete an unreadable membership change plan",
 		 .run =
 			 [](Session &session) {
 				 return administer(session, "plan-clear", "", [&](const Json &answer) {

@@ -303,39 +303,20 @@ Result<> show_member_config(const Session &session)
 			    });
 }
 
-Option port_option(const char *name, const char *help)
-{
-	return {.name = name, .value = "PORT", .help = help, .max = 65535, .min = 1};
-}
-
 } // namespace
 
-std::vector<Command> cluster_info_commands()
+std::vector<Handler> cluster_info_handlers()
 {
 	return {
 		{.words = "cluster info",
-		 .help = "Show the leader, the quorum and the state of each node",
-		 .options = {{.name = "--watch", .help = "Refresh every second until Ctrl-C"}},
 		 .run =
 			 [](Session &session) {
 				 return watch_info(session, [&](const Json &info) {
 					 return render_info(info, session.style);
 				 });
 			 }},
-		{.words = "cluster member-config",
-		 .help = "Print the settings for a new member of this cluster",
-		 .options = {{.name = "ADDRESS", .help = "IP address of the new member", .required = true}},
-		 .run = show_member_config},
-		{.words = "cluster preflight",
-		 .help = "Check that this host can reach the cluster, join and fabric listeners",
-		 .options = {{.name = "--seed",
-			      .value = "HOST:PORT",
-			      .help = "Check only the node with this join listener, before joining"},
-			     port_option("--cluster-port",
-					 "Cluster port of the seed (default: the --seed port minus 1)"),
-			     port_option("--join-port", "Join port of the members (default: as advertised)")},
-		 .run = [](Session &session) { return preflight(session); },
-		 .check = check_preflight},
+		{.words = "cluster member-config", .run = show_member_config},
+		{.words = "cluster preflight", .run = preflight, .check = check_preflight},
 	};
 }
 

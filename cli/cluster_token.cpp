@@ -69,36 +69,20 @@ Result<> drop(const Session &session)
 
 } // namespace
 
-std::vector<Command> cluster_token_commands()
+std::vector<Handler> cluster_token_handlers()
 {
-	std::vector<Option> create = neuwerkd_options({"--bootstrap-token-path"});
-	create.push_back({.name = "--kid", .value = "KID", .help = "ID of the new token", .required = true});
-	const Option kid{.name = "KID", .help = "Token ID from `cluster token list`", .required = true};
-	std::vector<Option> remove = neuwerkd_options({"--bootstrap-token-path"});
-	remove.push_back(kid);
 	return {
 		{.words = "cluster token create",
-		 .help = "Add a random token to this host's bootstrap token file",
-		 .options = create,
 		 .run =
 			 [](Session &session) {
 				 return become_neuwerkd(
 					 session, {"token", "create", "--kid", session.words.get("--kid")});
 			 },
 		 .offline = true},
-		{.words = "cluster token list",
-		 .help = "List the leader's bootstrap tokens",
-		 .run = [](Session &session) { return list(session); }},
-		{.words = "cluster token reseal",
-		 .help = "Encrypt the cluster root key with each of the leader's tokens",
-		 .run = [](Session &session) { return reseal(session); }},
-		{.words = "cluster token drop",
-		 .help = "Delete the copy of the cluster root key that a token decrypts",
-		 .options = {kid},
-		 .run = [](Session &session) { return drop(session); }},
+		{.words = "cluster token list", .run = list},
+		{.words = "cluster token reseal", .run = reseal},
+		{.words = "cluster token drop", .run = drop},
 		{.words = "cluster token remove",
-		 .help = "Remove a token from this host's bootstrap token file",
-		 .options = remove,
 		 .run =
 			 [](Session &session) {
 				 return become_neuwerkd(
@@ -106,7 +90,6 @@ std::vector<Command> cluster_token_commands()
 			 },
 		 .offline = true},
 		{.words = "cluster cert renew",
-		 .help = "Renew the node's certificate now",
 		 .run =
 			 [](Session &session) {
 				 return administer(session, "cert-renew", "", as_object(session.style));

@@ -2,6 +2,8 @@
 //
 // Each script finds out at which words the line stands ("policy apply") and looks that place up: the words
 // that may follow, or the options; after an option with a value, its choices, files or contexts.
+// Before that, it asks `neuwerkctl completion SHELL --names` whether a name from the appliance belongs there.
+#include "name_completion.h"
 #include "nouns.h"
 
 #include "base/text.h"
@@ -26,7 +28,7 @@ struct Place {
 };
 
 // `policy apply -f FILE`, see command_line.cpp.
-const Option file_option{.name = "-f", .value = "FILE", .help = "Input file", .is_file = true};
+const Option file_option{.name = "-f", .value = "FILE", .help = "Input file", .completes = Completes::file};
 
 bool takes_file(const Command &command)
 {
@@ -50,15 +52,10 @@ std::vector<std::string> names_of(const Option &option)
 	return {option.name.substr(0, comma), option.name.substr(comma + 1)};
 }
 
-std::string help_of(const std::string &words)
+// The shells have room for one sentence.
+std::string hint_of(const Option &option)
 {
-	for (const Command &command : all_commands())
-		if (command.words == words)
-			return command.help;
-	for (const Noun &noun : all_nouns())
-		if (noun.words == words)
-			return noun.help;
-	return {};
+	return option.help.substr(0, std::min(option.help.find(". "), option.help.rfind('.')));
 }
 
 // Every place by its words; "" is the start of the line.
@@ -73,17 +70,17 @@ std::map<std::string, Place> places()
 			end = std::min(command.words.find(' ', start), command.words.size());
 			if (const std::string whole = command.words.substr(0, end); seen.insert(whole).second)
 				all[at].offers.push_back(
-					{command.words.substr(start, end - start), help_of(whole)});
+					{command.words.substr(start, end - start), summary_of(whole)});
 		}
 		Place &place = all[command.words];
 		for (const Option &option : command.options) {
 			if (!option.is_positional())
-				place.offers.push_back({option.long_name(), option.help});
+				place.offers.push_back({option.long_name(), hint_of(option)});
 			for (const std::string &choice : option.choices)
 				if (option.is_positional())
-					place.offers.push_back({choice, option.help});
-			place.files |= option.is_positional() && option.is_file;
-			place.contexts |= option.is_positional() && option.is_context;
+					place.offers.push_back({choice, hint_of(option)});
+			place.files |= option.is_positional() && option.completes == Completes::file;
+			place.contexts |= option.is_positional() && option.completes == Completes::context;
 		}
 	}
 	all[""].offers.push_back({"help", "Show help for a command"});
@@ -94,7 +91,7 @@ std::map<std::string, Place> places()
 				    const auto &[word, help] = offer;
 				    return word == option.long_name();
 			    }))
-				place.offers.push_back({option.long_name(), option.help});
+				place.offers.push_back({option.long_name(), hint_of(option)});
 		place.offers.push_back({"--help", "Print help and exit"});
 	}
 	return all;
@@ -145,8 +142,9 @@ std::string lookup_function()
 			return;
 		const std::string pattern =
 			where[0] == '*' ? "*" + shell_quoted(where.substr(1)) : shell_quoted(where);
-		values += text("\t", pattern, ")\n\t\tvalue=1 files=", option.is_file ? 1 : 0,
-			       " contexts=", option.is_context ? 1 : 0, "\n\t\toffers=(");
+		values += text(
+			"\t", pattern, ")\n\t\tvalue=1 files=", option.completes == Completes::file ? 1 : 0,
+			" contexts=", option.completes == Completes::context ? 1 : 0, "\n\t\toffers=(");
 		for (const std::string &choice : option.choices)
 			values += ' ' + shell_quoted(choice + ":");
 		values += ") ;;\n";
@@ -176,7 +174,13 @@ constexpr const char *walk = R"sh(	at='' previous=''
 
 constexpr const char *bash_function = R"sh(_neuwerkctl() {
 	local at previous value files contexts offers offer
-	local current=${COMP_WORDS[COMP_CWORD]}
+	local current=${COMP_WORDS[COMP_CWORD]} names
+	if names=$(printf %s "${COMP_LINE:0:COMP_POINT}" |
+		"${COMP_WORDS[0]}" completion bash --names --word-breaks "$COMP_WORDBREAKS" 2>/dev/null); then
+		COMPREPLY=()
+		[ -z "$names" ] || mapfile -t COMPREPLY <<<"$names"
+		return 0
+	fi
 	[ "$current" != = ] || current=''
 	_neuwerkctl_walk "${COMP_WORDS[@]:1:COMP_CWORD-1}"
 	COMPREPLY=()
@@ -208,8 +212,14 @@ std::string bash_script()
 }
 
 constexpr const char *zsh_function = R"sh(_neuwerkctl() {
-	local at previous value files contexts
+	local at previous value files contexts found
 	local -a offers names
+	if found=$(print -rn -- "${(@)words[1,CURRENT]}" | "${words[1]}" completion zsh --names 2>/dev/null); then
+		names=(${(f)found})
+		compset -P 1 '--*='
+		compadd -a names
+		return
+	fi
 	_neuwerkctl_walk "${(@)words[2,CURRENT-1]}"
 	(( ${#offers} )) && _describe -t words neuwerkctl offers
 	if [ $contexts = 1 ]; then
@@ -238,16 +248,18 @@ std::string fish_line(const std::string &at, const Option &option)
 	for (const std::string &name : names_of(option))
 		line += name.starts_with("--") ? " -l " + name.substr(2) : " -s " + name.substr(1);
 	if (!option.is_flag())
-		line += option.is_file ? " -r -F" : " -x";
-	if (option.is_context)
+		line += option.completes == Completes::file ? " -r -F" : " -x";
+	if (option.completes == Completes::context)
 		line += " -a '(__neuwerkctl_contexts)'";
+	if (is_from_appliance(option.completes))
+		line += " -a '(__neuwerkctl_names)'";
 	if (!option.choices.empty()) {
 		std::string choices;
 		for (const std::string &choice : option.choices)
 			choices += (choices.empty() ? "" : " ") + choice;
 		line += " -a " + shell_quoted(choices);
 	}
-	return line + " -d " + shell_quoted(option.help) + '\n';
+	return line + " -d " + shell_quoted(hint_of(option)) + '\n';
 }
 
 constexpr const char *fish_walk = R"sh(# Is this the place at which the line stands?
@@ -274,7 +286,13 @@ function __neuwerkctl_contexts
 	$program context list -o jsonl 2>/dev/null | string replace -rf '.*"name":"([^"]*)".*' '$1'
 end
 
-complete -c neuwerkctl -f
+function __neuwerkctl_names
+	set -l program (commandline -opc)[1]
+	command -q $program; or return
+	printf %s (commandline -pc | string collect) | $program completion fish --names 2>/dev/null
+end
+
+complete -c neuwerkctl -f -a '(__neuwerkctl_names)'
 )sh";
 
 std::string fish_script()
@@ -320,21 +338,15 @@ std::string completion_of(const std::string &shell)
 	return shell == "bash" ? bash_script() : shell == "zsh" ? zsh_script() : fish_script();
 }
 
-std::vector<Command> completion_commands()
+std::vector<Handler> completion_handlers()
 {
-	return {
-		{.words = "completion",
-		 .help = "Print a shell completion script",
-		 .options = {{.name = "SHELL",
-			      .help = "Shell name",
-			      .required = true,
-			      .choices = {"bash", "zsh", "fish"}}},
-		 .run = [](Session &session) -> Result<> {
-			 session.print(completion_of(session.words.get("SHELL")));
-			 return {};
-		 },
-		 .offline = true},
+	const auto complete = [](Session &session) -> Result<> {
+		if (session.words.has("--names"))
+			return print_appliance_names(session);
+		session.print(completion_of(session.words.get("SHELL")));
+		return {};
 	};
+	return {{.words = "completion", .run = complete, .offline = true}};
 }
 
 } // namespace neuwerk::cli

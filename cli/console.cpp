@@ -23,24 +23,9 @@ Result<> print_login_link(const Session &session)
 
 } // namespace
 
-std::vector<Command> console_commands()
+std::vector<Handler> console_handlers()
 {
-	return {{.words = "console",
-		 .help = "Print a link that logs in to the web console once",
-		 .options = {{.name = "--user",
-			      .value = "NAME",
-			      .help = "Name in the log and the policy history (default root)"},
-			     {.name = "--role",
-			      .value = "ROLE",
-			      .help = "Role of the session (default admin)",
-			      .choices = {"admin", "readonly"}},
-			     {.name = "--base-url",
-			      .value = "URL",
-			      .help = "Address at which your browser reaches this node"},
-			     {.name = "--first-login",
-			      .help = "Print the banner's link; fail if anybody has logged in"}},
-		 .run = print_login_link,
-		 .local = true}};
+	return {{.words = "console", .run = print_login_link, .local = true}};
 }
 
 } // namespace neuwerk::cli

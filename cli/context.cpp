@@ -165,31 +165,15 @@ Result<> erase(const Session &session)
 			  name);
 }
 
-const Option name_argument{.name = "NAME", .help = "Context name", .required = true, .is_context = true};
-
 } // namespace
 
-std::vector<Command> context_commands()
+std::vector<Handler> context_handlers()
 {
 	return {
-		{.words = "context list",
-		 .help = "List the contexts, without their tokens",
-		 .run = [](Session &session) { return list(session); },
-		 .offline = true},
-		{.words = "context use",
-		 .help = "Set the current context",
-		 .options = {name_argument},
-		 .run = [](Session &session) { return use(session); },
-		 .offline = true},
+		{.words = "context list", .run = list, .offline = true},
+		{.words = "context use", .run = use, .offline = true},
 		{.words = "context set",
-		 .help = "Save --server, --token, --ca or --socket in a context",
-		 .options = {{.name = "--token-file",
-			      .value = "FILE",
-			      .help = "Read the token from a file, or - for stdin",
-			      .is_file = true,
-			      .key = "api-token-file"},
-			     name_argument},
-		 .run = [](Session &session) { return set(session); },
+		 .run = set,
 		 .check = [](const Words &words) -> Result<> {
 			 if (words.has("--socket") && words.has("--server"))
 				 return fail(ErrorKind::invalid_argument,
@@ -197,11 +181,7 @@ std::vector<Command> context_commands()
 			 return {};
 		 },
 		 .offline = true},
-		{.words = "context remove",
-		 .help = "Remove a context",
-		 .options = {name_argument},
-		 .run = [](Session &session) { return erase(session); },
-		 .offline = true},
+		{.words = "context remove", .run = erase, .offline = true},
 	};
 }
 

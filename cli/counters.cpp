@@ -22,12 +22,10 @@ std::string render_counters(const Json &counters, bool all, const Style &style)
 		      "no packet yet", style);
 }
 
-std::vector<Command> counters_commands()
+std::vector<Handler> counters_handlers()
 {
 	return {
 		{.words = "counters",
-		 .help = "Show packet and byte counters by verdict",
-		 .options = {{.name = "--all", .help = "Include zero counters"}, watch_option()},
 		 .run =
 			 [](Session &session) {
 				 return session.show_watched("/api/v1/counters", [&](const Json &counters) {

@@ -268,45 +268,37 @@ Result<> promote_stage(const Session &session)
 
 } // namespace
 
-std::vector<Command> nodes_commands()
+std::vector<Handler> nodes_handlers()
 {
-	const std::vector<Option> of_node = {
-		{.name = "--undo", .help = "Reverse the effect of this command"},
-		{.name = "NODE", .help = "Node ID from `nodes list`", .required = true}};
 	return {
-		{"nodes list",
-		 "List the data planes and their policy revisions",
-		 {},
-		 [](Session &session) {
-			 return session.show("/cluster/nodes", [&](const Json &nodes) {
-				 return render_nodes(nodes, session.style);
-			 });
-		 }},
-		{"nodes watch", "List the data planes every 2 seconds", {}, watch_nodes},
-		{"nodes drain", "Mark a data plane as not ready; it keeps forwarding", of_node,
-		 [](Session &session) { return direct_node(session, "drained"); }},
-		{"nodes revoke", "Revoke a data plane's ID and certificate", of_node,
-		 [](Session &session) { return direct_node(session, "revoked"); }},
-		{"nodes forget",
-		 "Remove a data plane that is gone from the list",
-		 {{.name = "--stale", .help = "Remove every data plane that is not connected"},
-		  {.name = "NODE", .help = "Node ID from `nodes list`"}},
-		 forget_nodes,
-		 [](const Words &words) {
-			 return words.has("--stale") == words.has("NODE")
-					? fail(ErrorKind::invalid_argument, "specify either NODE or --stale")
-					: Result<>();
-		 }},
-		{"nodes adopt",
-		 "Take over the data planes after reinstalling the control plane",
-		 {},
-		 [](Session &session) { return post_and_follow(session, config_route + "/adopt"); }},
+		{.words = "nodes list",
+		 .run =
+			 [](Session &session) {
+				 return session.show("/cluster/nodes", [&](const Json &nodes) {
+					 return render_nodes(nodes, session.style);
+				 });
+			 }},
+		{.words = "nodes watch", .run = watch_nodes},
+		{.words = "nodes drain",
+		 .run = [](Session &session) { return direct_node(session, "drained"); }},
+		{.words = "nodes revoke",
+		 .run = [](Session &session) { return direct_node(session, "revoked"); }},
+		{.words = "nodes forget",
+		 .run = forget_nodes,
+		 .check =
+			 [](const Words &words) {
+				 return words.has("--stale") == words.has("NODE")
+						? fail(ErrorKind::invalid_argument,
+						       "specify either NODE or --stale")
+						: Result<>();
+			 }},
+		{.words = "nodes adopt",
+		 .run = [](Session &session) { return post_and_follow(session, config_route + "/adopt"); }},
 	};
 }
 
-std::vector<Command> config_push_commands()
+std::vector<Handler> config_push_handlers()
 {
-	const Option no_wait{.name = "--no-wait", .help = "Do not wait for the data planes"};
 	const auto show_progress = [](Session &session) {
 		return session.show_watched(config_route + "/progress", [&](const Json &progress) {
 			return (session.is_table() ? progress_line(progress) : "") +
@@ -319,48 +311,18 @@ std::vector<Command> config_push_commands()
 			       : Result<>();
 	};
 	return {
-		{"config push",
-		 "Apply a policy and wait until the data planes enforce it",
-		 {{.name = "--canary", .value = "NODE", .help = "Node to update first", .repeated = true},
-		  {"--waves", "PERCENTS", "Cumulative percentage of nodes per stage, such as 10,50,100"},
-		  {"--soak", "DURATION", "Time to observe each stage (default 1m)"},
-		  {"--timeout", "DURATION", "Time after the soak for nodes to confirm (default 2m)"},
-		  {.name = "--max-failures",
-		   .value = "COUNT",
-		   .help = "Number of nodes that may fail (default 0)",
-		   .max = INT32_MAX},
-		  {.name = "--max-denied",
-		   .value = "PERCENT",
-		   .help = "Limit on denials, in percent of the previous hour (default 200; 0: no limit)",
-		   .max = INT32_MAX},
-		  {"--confirm", "DURATION", "Roll back unless `policy confirm` runs within this time"},
-		  {"--message", "TEXT", "Comment for the policy history"},
-		  {"--yes", "", "Skip the confirmation prompt"},
-		  no_wait,
-		  policy_file_argument()},
-		 push_document,
-		 [](const Words &words) { return push_path(words).map([](const std::string &) {}); }},
-		{"config progress",
-		 "Show which data planes lack the current policy, and why",
-		 {watch_option()},
-		 show_progress},
-		{"config promote", "Pass the current stage of a roll-out without waiting", {}, promote_stage},
-		{"config hash",
-		 "Show the version, hash and signing key of the distributed policy",
-		 {},
-		 [](Session &session) {
-			 return session.show(config_route + "/hash", as_object(session.style));
-		 }},
-		{"config rollback",
-		 "Roll all data planes back to an earlier revision",
-		 {{"--overrule", "", "Force the current policy onto data planes that have a newer revision"},
-		  no_wait,
-		  {.name = "REVISION",
-		   .help = "Revision from `policy history` (default: the previous one)",
-		   .max = INT64_MAX,
-		   .min = 1}},
-		 push_back,
-		 check_rollback},
+		{.words = "config push",
+		 .run = push_document,
+		 .check =
+			 [](const Words &words) { return push_path(words).map([](const std::string &) {}); }},
+		{.words = "config progress", .run = show_progress},
+		{.words = "config promote", .run = promote_stage},
+		{.words = "config hash",
+		 .run =
+			 [](Session &session) {
+				 return session.show(config_route + "/hash", as_object(session.style));
+			 }},
+		{.words = "config rollback", .run = push_back, .check = check_rollback},
 	};
 }
 

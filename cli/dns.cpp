@@ -30,7 +30,7 @@ Result<> list_grants(Session &session)
 
 } // namespace
 
-std::vector<Command> dns_commands()
+std::vector<Handler> dns_handlers()
 {
 	const auto cache = [](Session &session) {
 		return session.show("/api/v1/dns-cache", as_list(session.style,
@@ -45,23 +45,9 @@ std::vector<Command> dns_commands()
 				    [&](const Json &answer) { return render_name(answer, session.style); });
 	};
 	return {
-		{.words = "dns cache", .help = "List recently resolved hostnames", .run = cache},
-		{.words = "dns grants",
-		 .help = "List the addresses that DNS answers have allowed",
-		 .options = {{.name = "NAME", .help = "Filter by hostname"},
-			     {.name = "--address", .value = "ADDRESS", .help = "Filter by resolved address"},
-			     {.name = "--from", .value = "CLIENT", .help = "Filter by client address"},
-			     {.name = "--limit",
-			      .value = "COUNT",
-			      .help = "Maximum number of grants (default 10000)",
-			      .max = 1'000'000,
-			      .min = 1}},
-		 .run = list_grants},
-		{.words = "dns explain",
-		 .help = "Show whether a client may resolve a hostname, and why",
-		 .options = {{.name = "NAME", .help = "Hostname (FQDN)", .required = true},
-			     {.name = "--from", .value = "CLIENT", .help = "Client IP", .required = true}},
-		 .run = explain},
+		{.words = "dns cache", .run = cache},
+		{.words = "dns grants", .run = list_grants},
+		{.words = "dns explain", .run = explain},
 	};
 }
 

@@ -53,36 +53,9 @@ std::optional<Json> read_event(const StreamEvent &event, const Session &session)
 	return std::move(*json);
 }
 
-std::vector<Option> with_traffic_filters(std::vector<Option> options)
+std::vector<Handler> events_handlers()
 {
-	options.push_back({.name = "--from",
-			   .value = "NETWORK",
-			   .help = "Filter by client address or network (repeatable)",
-			   .repeated = true});
-	options.push_back({.name = "--name",
-			   .value = "HOST",
-			   .help = "Filter by hostname or wildcard (repeatable)",
-			   .repeated = true});
-	options.push_back({.name = "--port",
-			   .value = "PORT",
-			   .help = "Filter by destination port (repeatable)",
-			   .max = 65535,
-			   .repeated = true});
-	return options;
-}
-
-std::vector<Command> events_commands()
-{
-	const std::vector<Option> options{
-		count_option(),
-		{.name = "--denied", .help = "Omit the start and end of flows"},
-		{.name = "--group", .value = "GROUP", .help = "Filter by source group"},
-		{.name = "--to", .value = "NETWORK", .help = "Filter by destination address or network"}};
-	return {{.words = "events",
-		 .help = "Stream denials and flow events",
-		 .options = with_traffic_filters(options),
-		 .run = follow_events,
-		 .check = [](const Words &words) {
+	return {{.words = "events", .run = follow_events, .check = [](const Words &words) {
 			 return event_filter(words).map([](const EventFilter &) {});
 		 }}};
 }

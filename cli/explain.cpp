@@ -94,52 +94,10 @@ Result<> explain(const Session &session)
 
 } // namespace
 
-std::vector<Command> explain_commands()
+std::vector<Handler> explain_handlers()
 {
-	std::vector<Command> commands;
-	for (const char *words : {"explain", "policy explain"})
-		commands.push_back(
-			{.words = words,
-			 .help = "Show whether a packet would be allowed, and why",
-			 .options =
-				 {{.name = "--from",
-				   .value = "ADDRESS",
-				   .help = "Source IP address",
-				   .required = true},
-				  {.name = "--to",
-				   .value = "ADDRESS",
-				   .help = "Destination IP address, hostname or URL",
-				   .required = true},
-				  {.name = "--proto",
-				   .value = "PROTOCOL",
-				   .help = "Protocol: tcp, udp, icmp, icmpv6, esp, gre or a number (required "
-					   "without a URL)"},
-				  {.name = "--method",
-				   .value = "METHOD",
-				   .help = "HTTP method for a URL (default GET)"},
-				  {.name = "--header",
-				   .value = "HEADER",
-				   .help = "Request header for a URL, as 'Name: value'",
-				   .repeated = true},
-				  {.name = "--sport",
-				   .value = "PORT",
-				   .help = "Source port or ICMP identifier",
-				   .max = 65535},
-				  {.name = "--dport",
-				   .value = "PORT",
-				   .help = "Destination port (required for TCP and UDP)",
-				   .max = 65535},
-				  {.name = "--icmp-type",
-				   .value = "TYPE",
-				   .help = "ICMP type (default: echo request, 8 or 128 for icmpv6)",
-				   .max = 255},
-				  {.name = "--icmp-code",
-				   .value = "CODE",
-				   .help = "ICMP code (default 0)",
-				   .max = 255}},
-			 .run = [](Session &session) { return explain(session); },
-			 .check = check});
-	return commands;
+	return {{.words = "explain", .run = explain, .check = check},
+		{.words = "policy explain", .run = explain, .check = check}};
 }
 
 } // namespace neuwerk::cli

@@ -80,17 +80,9 @@ Result<> change_ring(Session &session, const std::string &verb)
 		});
 }
 
-Command ring_command(const std::string &verb, const char *help)
+Handler ring_command(const std::string &verb)
 {
-	const Option key =
-		verb == "add" ? Option{.name = "FILE",
-				       .help = "File with a key from `genkey`, or - for stdin",
-				       .required = true,
-				       .is_file = true}
-			      : Option{.name = "ID", .help = "Key ID from `fabric list`", .required = true};
 	return {.words = "fabric key " + verb,
-		.help = help,
-		.options = {fabric_option("Fabric name, if the node is in several"), key},
 		.run = [verb](Session &session) { return change_ring(session, verb); }};
 }
 
@@ -108,11 +100,6 @@ Result<> follow_events(Session &session)
 }
 
 } // namespace
-
-Option fabric_option(const char *help)
-{
-	return {.name = "--fabric", .value = "NAME", .help = help};
-}
 
 Result<> check_for(const Words &words)
 {
@@ -151,7 +138,7 @@ Result<> emit_event(const Session &session, const std::string &topic, const std:
 	});
 }
 
-std::vector<Command> fabric_commands()
+std::vector<Handler> fabric_handlers()
 {
 	const auto show_members = [](Session &session) {
 		return session.show_watched(fabrics_path, [&](const Json &plane) {
@@ -168,43 +155,20 @@ std::vector<Command> fabric_commands()
 			});
 	};
 	return {
-		{.words = "genkey",
-		 .help = "Generate a shared key for a fabric",
-		 .run = generate_key,
-		 .offline = true},
+		{.words = "genkey", .run = generate_key, .offline = true},
 		{.words = "fabric list",
-		 .help = "List this node's fabrics, keys and warnings",
 		 .run =
 			 [](Session &session) {
 				 return session.show(fabrics_path, [&](const Json &plane) {
 					 return render_fabrics(plane, session.style);
 				 });
 			 }},
-		{.words = "fabric members",
-		 .help = "List the fabric members and their state",
-		 .options = {watch_option()},
-		 .run = show_members},
-		ring_command("add", "Add a key on every member"),
-		ring_command("use", "Make a key the primary encryption key"),
-		ring_command("remove", "Remove a key from every member"),
-		{.words = "fabric emit",
-		 .help = "Revoke a token or a user's tokens, or send a custom event",
-		 .options = {{.name = "TOPIC",
-			      .help = "Event topic: token.revoked, user.disabled or custom.NAME",
-			      .required = true},
-			     {.name = "SUBJECT",
-			      .help = "Token, token ID, user name or custom text, or - for stdin. "
-				      "A user name is not checked: verify that the old token is rejected",
-			      .required = true},
-			     {.name = "--payload", .value = "TEXT", .help = "Reason or custom data"},
-			     {.name = "--for", .value = "DURATION", .help = "Duration of a revocation"},
-			     fabric_option("Send to this fabric only (default all)")},
-		 .run = emit,
-		 .check = check_for},
-		{.words = "fabric events",
-		 .help = "Stream fabric events",
-		 .options = {count_option()},
-		 .run = follow_events},
+		{.words = "fabric members", .run = show_members},
+		ring_command("add"),
+		ring_command("use"),
+		ring_command("remove"),
+		{.words = "fabric emit", .run = emit, .check = check_for},
+		{.words = "fabric events", .run = follow_events},
 	};
 }
 

@@ -9,7 +9,6 @@ namespace neuwerk::cli {
 
 namespace {
 
-constexpr std::uint64_t shown_entry_limit_count = 10'000;
 constexpr int download_wait_limit_s = 600;
 
 const std::string feeds_path = "/api/v1/feeds";
@@ -182,76 +181,20 @@ Result<> delete_feed(Session &session)
 	});
 }
 
-const Option feed_name{.name = "NAME", .help = "Feed name", .required = true};
-const Option upload_option{.name = "--file",
-			   .value = "FILE",
-			   .help = "Upload the list from this file, or - for stdin",
-			   .is_file = true};
-
-std::vector<Option> definition_options()
-{
-	std::vector<Option> options{
-		feed_name,
-		{.name = "--url", .value = "URL", .help = "Download the list from this URL"},
-		{.name = "--url-file",
-		 .value = "FILE",
-		 .help = "Read a URL that contains a key from this file",
-		 .is_file = true},
-		upload_option,
-		{.name = "--header-file",
-		 .value = "FILE",
-		 .help = "Send the request headers in this file, one 'Name: value' per line",
-		 .is_file = true},
-		{.name = "--interval", .value = "DURATION", .help = "Time between downloads (default 1h)"},
-		{.name = "--threat",
-		 .value = "SEVERITY",
-		 .help = "Report traffic to the entries as threats",
-		 .choices = {"none", "low", "medium", "high", "critical"}},
-		{.name = "--use-url-hosts", .help = "Let rules match the hosts of listed URLs"}};
-	std::ranges::move(list_reading_options(), std::back_inserter(options));
-	options.insert(
-		options.end(),
-		{{.name = "--replace", .help = "Replace all settings of an existing feed"},
-		 {.name = "--dry-run", .help = "Show what would be taken and skipped, and store nothing"},
-		 entry_limit_option(shown_entry_limit_count)});
-	return options;
-}
-
 } // namespace
 
-std::vector<Command> feed_commands()
+std::vector<Handler> feed_handlers()
 {
 	const auto list = [](Session &session) {
 		return session.show(feeds_path,
 				    [&](const Json &feeds) { return render_feeds(feeds, session.style); });
 	};
-	return {{.words = "feed add",
-		 .help = "Add a list from a URL or a file",
-		 .options = definition_options(),
-		 .run = add_feed,
-		 .check = check_feed_source},
-		{.words = "feed list", .help = "List the feeds and their states", .run = list},
-		{.words = "feed show",
-		 .help = "Show a feed, some entries, and what was skipped",
-		 .options = {feed_name, entry_limit_option(shown_entry_limit_count)},
-		 .run = show_feed},
-		{.words = "feed refresh",
-		 .help = "Download a feed now, or upload new content",
-		 .options = {feed_name,
-			     upload_option,
-			     {.name = "--force", .help = "Download earlier than the publisher allows"}},
-		 .run = refresh_feed},
-		{.words = "feed approve",
-		 .help = "Enforce the version that awaits approval",
-		 .options = {feed_name,
-			     {.name = "--id",
-			      .value = "ID",
-			      .help = "Fail if another version is held by now"}},
-		 .run = approve_feed},
-		{.words = "feed delete",
-		 .help = "Delete a feed that no set uses",
-		 .options = {feed_name},
-		 .run = delete_feed}};
+	return {{.words = "feed add", .run = add_feed, .check = check_feed_source},
+		{.words = "feed list", .run = list},
+		{.words = "feed show", .run = show_feed},
+		{.words = "feed refresh", .run = refresh_feed},
+		{.words = "feed approve", .run = approve_feed},
+		{.words = "feed delete", .run = delete_feed}};
 }
 
 } // namespace neuwerk::cli

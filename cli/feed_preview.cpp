@@ -97,47 +97,9 @@ Result<> preview_feed(Session &session)
 
 } // namespace
 
-std::vector<Option> list_reading_options()
+std::vector<Handler> feed_preview_handlers()
 {
-	return {{.name = "--list-format",
-		 .value = "FORMAT",
-		 .help = "Format of the list (default: recognised)",
-		 .choices = {feeds::format_names.begin(), feeds::format_names.end()}},
-		{.name = "--select",
-		 .value = "KEY=VALUE",
-		 .help = "Take only matching records, such as region=eu-west-1",
-		 .repeated = true},
-		{.name = "--include-subdomains",
-		 .help = "Read name and *.name as the name and all its subdomains"},
-		{.name = "--keep-reserved", .help = "Keep private and reserved networks"}};
-}
-
-Option entry_limit_option(std::uint64_t most)
-{
-	return {.name = "--limit",
-		.value = "COUNT",
-		.help = "Maximum number of entries to show (default 20)",
-		.max = most,
-		.min = 1};
-}
-
-std::vector<Command> feed_preview_commands()
-{
-	std::vector<Option> options = list_reading_options();
-	options.insert(
-		options.begin(),
-		{{.name = "FILE", .help = "The list, or - for stdin", .required = true, .is_file = true},
-		 {.name = "--page",
-		  .value = "FILE",
-		  .help = "The next page of a TAXII collection",
-		  .repeated = true,
-		  .is_file = true}});
-	options.push_back(entry_limit_option(feeds::entry_limit_count));
-	return {{.words = "feed preview",
-		 .help = "Show the entries of a downloaded list, and what is skipped",
-		 .options = std::move(options),
-		 .run = preview_feed,
-		 .offline = true}};
+	return {{.words = "feed preview", .run = preview_feed, .offline = true}};
 }
 
 } // namespace neuwerk::cli

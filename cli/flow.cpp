@@ -16,11 +16,6 @@ std::string endpoint(const Json &flow, const std::string &end)
 						      : with_port(address, flow[end + "_port"].number());
 }
 
-Option filter(const char *name, const char *value, const char *help)
-{
-	return {.name = name, .value = value, .help = help, .repeated = true};
-}
-
 Result<> list_flows(const Session &session)
 {
 	Query query("/api/v1/flows");
@@ -131,37 +126,12 @@ std::string render_flows(const Json &flows, const Style &style)
 	return table.text();
 }
 
-std::vector<Command> flow_commands()
+std::vector<Handler> flow_handlers()
 {
 	return {
-		{.words = "flow list",
-		 .help = "List the active flows",
-		 .options = {filter("--address", "ADDRESS",
-				    "Filter by inside, remote or SNAT address or network"),
-			     filter("--port", "PORT", "Filter by port or range (1000-2000) at either end"),
-			     filter("--proto", "PROTOCOL", "Filter by protocol name or number"),
-			     {.name = "--state",
-			      .value = "STATE",
-			      .help = "Filter by state",
-			      .choices = {"new", "syn_sent", "syn_received", "established", "half_closed",
-					  "closing", "proxied"},
-			      .repeated = true},
-			     filter("--rule", "GROUP/RULE",
-				    "Filter by the rule or group that allows the flow"),
-			     {.name = "-n,--limit",
-			      .value = "LIMIT",
-			      .help = "Maximum number of flows (default 10000)",
-			      .max = 100'000,
-			      .min = 1},
-			     watch_option()},
-		 .run = [](Session &session) { return list_flows(session); }},
-		{.words = "flow watch",
-		 .help = "Stream flow start, end and denial events",
-		 .options = {count_option()},
-		 .run = [](Session &session) { return watch_flows(session); }},
+		{.words = "flow list", .run = list_flows},
+		{.words = "flow watch", .run = watch_flows},
 		{.words = "nat show",
-		 .help = "Show the external addresses, and the heaviest and throttled sources",
-		 .options = {watch_option()},
 		 .run =
 			 [](Session &session) {
 				 return session.show_watched("/api/v1/nat", [&](const Json &nat) {

@@ -9,42 +9,7 @@ namespace neuwerk::cli {
 
 namespace {
 
-constexpr std::uint64_t searched_limit_count = 1'000'000, searched_default_count = 100;
-
-// Each option is the parameter of the same name.
-const std::vector<Option> history_filters{
-	{.name = "--client", .value = "NETWORK", .help = "Filter by client address or network"},
-	{.name = "--name", .value = "HOST", .help = "Filter by hostname or wildcard"},
-	{.name = "--address", .value = "NETWORK", .help = "Filter by remote address or network"},
-	{.name = "--port",
-	 .value = "PORT",
-	 .help = "Filter by the server's port",
-	 .max = UINT16_MAX,
-	 .min = 1},
-	{.name = "--group", .value = "GROUP", .help = "Filter by source group"},
-	{.name = "--rule", .value = "RULE", .help = "Filter by rule, or by GROUP/RULE"},
-	{.name = "--verdict",
-	 .value = "VERDICT",
-	 .help = "Filter by verdict",
-	 .choices = {"allowed", "audited", "denied"}},
-	{.name = "--kind",
-	 .value = "KIND",
-	 .help = "Filter by kind",
-	 .choices = {"connection", "dns", "request"}}};
-
-std::vector<Option> with_search_options(std::vector<Option> options)
-{
-	options.insert(options.end(),
-		       {since_option(),
-			until_option(),
-			{.name = "--search", .value = "TEXT", .help = "Filter by a part of any text"},
-			{.name = "-n,--limit",
-			 .value = "LIMIT",
-			 .help = "Maximum number of records (default 100)",
-			 .max = searched_limit_count,
-			 .min = 1}});
-	return options;
-}
+constexpr std::uint64_t searched_default_count = 100;
 
 // `take` returns the number of records in a page.
 Result<> for_each_page(const Session &session, Query query,
@@ -52,11 +17,12 @@ Result<> for_each_page(const Session &session, Query query,
 {
 	if (auto added = add_period(session, query); !added)
 		return added;
-	for (const Option &option : history_filters)
-		query.add(option.name.substr(2), session.words.get(option.name));
-	query.add("search", session.words.get("--search"));
-	std::uint64_t left = parse_number(session.words.get("--limit"), searched_limit_count)
-				     .value_or(searched_default_count);
+	// Each of these options is the parameter of the same name.
+	for (const char *filter :
+	     {"client", "name", "address", "port", "group", "rule", "verdict", "kind", "search"})
+		query.add(filter, session.words.get(text("--", filter)));
+	std::uint64_t left =
+		parse_number(session.words.get("--limit"), UINT64_MAX).value_or(searched_default_count);
 	std::set<std::string> warnings;
 	std::string cursor;
 	for (bool is_first = true; left > 0 && (is_first || !cursor.empty()); is_first = false) {
@@ -142,18 +108,6 @@ Result<> show_changes(Session &session)
 
 } // namespace
 
-Option since_option()
-{
-	return {.name = "--since",
-		.value = "TIME",
-		.help = "Start, such as 12h, yesterday or '2030-01-31 22:00'"};
-}
-
-Option until_option()
-{
-	return {.name = "--until", .value = "TIME", .help = "End, in the same forms"};
-}
-
 Result<> add_period(const Session &session, Query &query)
 {
 	for (const std::string option : {"--since", "--until"}) {
@@ -176,21 +130,9 @@ std::vector<std::string> node_warnings(const Json &answer)
 	return warnings;
 }
 
-std::vector<Command> history_commands()
+std::vector<Handler> history_handlers()
 {
-	std::vector<Option> options = with_search_options(history_filters);
-	options.push_back({.name = "--csv", .help = "Print CSV for a spreadsheet"});
-	return {{.words = "history",
-		 .help = "Search past connections, DNS queries, denials and requests",
-		 .options = options,
-		 .run = show_history},
-		{.words = "changes",
-		 .help = "List administrative changes, logins and refusals",
-		 .options = with_search_options({{.name = "--kind",
-						  .value = "KIND",
-						  .help = "Filter by kind",
-						  .choices = {"change", "login", "refusal"}}}),
-		 .run = show_changes}};
+	return {{.words = "history", .run = show_history}, {.words = "changes", .run = show_changes}};
 }
 
 } // namespace neuwerk::cli

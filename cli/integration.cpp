@@ -78,34 +78,12 @@ Result<> erase(const Session &session)
 	return {};
 }
 
-const Option name_argument{.name = "NAME", .help = "Integration name", .required = true};
-
-std::vector<Option> field_options()
-{
-	return {{.name = "--api-server-url",
-		 .value = "URL",
-		 .help = "HTTPS URL of the Kubernetes API server",
-		 .required = true},
-		{.name = "--ca-file",
-		 .value = "FILE",
-		 .help = "CA certificate of the API server, in PEM format",
-		 .required = true,
-		 .is_file = true},
-		{.name = "--token-file",
-		 .value = "FILE",
-		 .help = "File with a Kubernetes service account token, or - for stdin",
-		 .required = true,
-		 .is_file = true},
-		name_argument};
-}
-
 } // namespace
 
-std::vector<Command> integration_commands()
+std::vector<Handler> integration_handlers()
 {
 	return {
 		{.words = "integration list",
-		 .help = "List the integrations",
 		 .run =
 			 [](Session &session) {
 				 return session.show(integrations_path,
@@ -120,7 +98,6 @@ std::vector<Command> integration_commands()
 							     "no integrations"));
 			 }},
 		{.words = "integration status",
-		 .help = "Show the namespaces and nodes that this node watches for the policy",
 		 .run =
 			 [](Session &session) {
 				 return session.show(watches_path,
@@ -135,24 +112,13 @@ std::vector<Command> integration_commands()
 							     "this node watches nothing"));
 			 }},
 		{.words = "integration get",
-		 .help = "Show an integration, without its token",
-		 .options = {name_argument},
 		 .run =
 			 [](Session &session) {
 				 return session.show(path_of(session), as_object(session.style));
 			 }},
-		{.words = "integration create",
-		 .help = "Store the connection settings of a Kubernetes cluster",
-		 .options = field_options(),
-		 .run = [](Session &session) { return create(session); }},
-		{.words = "integration update",
-		 .help = "Replace the URL, CA certificate and token of an integration",
-		 .options = field_options(),
-		 .run = [](Session &session) { return update(session); }},
-		{.words = "integration delete",
-		 .help = "Delete an integration",
-		 .options = {name_argument},
-		 .run = [](Session &session) { return erase(session); }},
+		{.words = "integration create", .run = create},
+		{.words = "integration update", .run = update},
+		{.words = "integration delete", .run = erase},
 	};
 }
 

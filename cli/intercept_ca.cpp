@@ -122,11 +122,9 @@ Result<> export_ca(const Session &session)
 	});
 }
 
-Command ca_step(const char *verb, const char *help, const char *method, const char *suffix)
+Handler ca_step(const char *verb, const char *method, const char *suffix)
 {
-	return {.words = text("intercept-ca ", verb),
-		.help = help,
-		.run = [method, suffix](Session &session) {
+	return {.words = text("intercept-ca ", verb), .run = [method, suffix](Session &session) {
 			return session.send(method, text(ca_route, suffix), Json(),
 					    render_slots(session, true));
 		}};
@@ -134,10 +132,8 @@ Command ca_step(const char *verb, const char *help, const char *method, const ch
 
 } // namespace
 
-std::vector<Command> intercept_ca_commands()
+std::vector<Handler> intercept_ca_handlers()
 {
-	const Option next{.name = "--next", .help = "Stage it as the next CA of a rotation"};
-	const Option replace{.name = "--replace", .help = "Replace the active CA at once"};
 	const auto check = [](const Words &words) -> Result<> {
 		if (words.has("--next") && words.has("--replace"))
 			return fail(ErrorKind::invalid_argument,
@@ -146,35 +142,15 @@ std::vector<Command> intercept_ca_commands()
 	};
 	return {
 		{.words = "intercept-ca show",
-		 .help = "Show the interception CA and the state of a rotation",
 		 .run = [](Session &session) { return session.show(ca_route, render_slots(session, true)); }},
-		{.words = "intercept-ca generate",
-		 .help = "Generate a CA",
-		 .options = {next, replace},
-		 .run = generate_ca,
-		 .check = check},
-		{.words = "intercept-ca import",
-		 .help = "Import a CA certificate and its private key",
-		 .options = {{.name = "--key",
-			      .value = "FILE",
-			      .help = "Private key in PEM format",
-			      .is_file = true},
-			     next,
-			     replace,
-			     {.name = "FILE",
-			      .help = "CA certificate and its issuers in PEM format",
-			      .required = true,
-			      .is_file = true}},
-		 .run = import_ca,
-		 .check = check},
-		{.words = "intercept-ca export",
-		 .help = "Print the certificates that clients should trust",
-		 .run = export_ca},
-		ca_step("activate", "Start signing with the next CA", "POST", "/activate"),
-		ca_step("rollback", "Return to the previous CA", "POST", "/rollback"),
-		ca_step("retire", "Finish a rotation by deleting the previous CA", "DELETE", "/previous"),
-		ca_step("cancel", "Cancel a rotation by deleting the next CA", "DELETE", "/next"),
-		ca_step("delete", "Delete all interception CAs", "DELETE", ""),
+		{.words = "intercept-ca generate", .run = generate_ca, .check = check},
+		{.words = "intercept-ca import", .run = import_ca, .check = check},
+		{.words = "intercept-ca export", .run = export_ca},
+		ca_step("activate", "POST", "/activate"),
+		ca_step("rollback", "POST", "/rollback"),
+		ca_step("retire", "DELETE", "/previous"),
+		ca_step("cancel", "DELETE", "/next"),
+		ca_step("delete", "DELETE", ""),
 	};
 }
 

@@ -42,19 +42,12 @@ Result<> forget_member(const Session &session)
 
 } // namespace
 
-std::vector<Command> leaderless_commands()
+std::vector<Handler> leaderless_handlers()
 {
 	return {
-		{.words = "cluster merge",
-		 .help = "Join a separate node with the other members of its fabric",
-		 .run = merge_node},
-		{.words = "cluster acknowledge",
-		 .help = "Acknowledge the policy conflicts of a leaderless cluster",
-		 .run = acknowledge_conflicts},
-		{.words = "cluster forget",
-		 .help = "Stop counting a member of a leaderless cluster that is gone",
-		 .options = {{.name = "MEMBER", .help = "Its name, id or address", .required = true}},
-		 .run = forget_member},
+		{.words = "cluster merge", .run = merge_node},
+		{.words = "cluster acknowledge", .run = acknowledge_conflicts},
+		{.words = "cluster forget", .run = forget_member},
 	};
 }
 

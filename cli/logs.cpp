@@ -27,11 +27,9 @@ Result<> show_log_outputs(Session &session)
 
 } // namespace
 
-std::vector<Command> logs_commands()
+std::vector<Handler> logs_handlers()
 {
-	return {{.words = "log-export status",
-		 .help = "Show the state and the losses of this node's log outputs",
-		 .run = show_log_outputs}};
+	return {{.words = "log-export status", .run = show_log_outputs}};
 }
 
 } // namespace neuwerk::cli

@@ -75,6 +75,14 @@ neuwerk::Result<> become_neuwerkd(const std::vector<std::string> &words)
 	return tl::unexpected(std::move(error));
 }
 
+void exit_after(std::chrono::milliseconds time)
+{
+	std::thread([time] {
+		std::this_thread::sleep_for(time);
+		std::_Exit(neuwerk::exit_ok);
+	}).detach();
+}
+
 } // namespace
 
 int main(int argc, char **argv)
@@ -113,6 +121,7 @@ int main(int argc, char **argv)
 		.reach = reach_by_tcp,
 		.listener_at = [](const std::string &endpoint) { return listener_at(endpoint); },
 		.has_neuwerkd = has_neuwerkd,
+		.exit_after = exit_after,
 	};
 	const int exit_code = run({argv + 1, argv + argc}, world);
 	if (exit_code != neuwerk::exit_ok || write_fault == 0)

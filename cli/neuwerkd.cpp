@@ -1,63 +1,13 @@
-// neuwerkctl config, node: what the neuwerkd of this host does with its own files.
+// neuwerkctl setup, config, node: what the neuwerkd of this host does with its own files.
 #include "neuwerkd.h"
 
 #include "nouns.h"
 
-#include <algorithm>
-
 namespace neuwerk::cli {
-
-namespace {
-
-// As in userspace/daemon/neuwerkd_main.cpp.
-const std::vector<Option> &all_options()
-{
-	static const std::vector<Option> options = {
-		{.name = "--config",
-		 .value = "FILE",
-		 .help = "Configuration file (default /etc/neuwerk/config.yaml)",
-		 .is_file = true},
-		{.name = "--cluster-bind",
-		 .value = "IP:PORT",
-		 .help = "Cluster listener address (default 127.0.0.1:9600)"},
-		{.name = "--cluster-join-bind",
-		 .value = "IP:PORT",
-		 .help = "Join listener address (default: the cluster port plus 1)"},
-		{.name = "--cluster-advertise",
-		 .value = "HOST:PORT",
-		 .help = "Address that other nodes use to reach the cluster listener"},
-		{.name = "--join",
-		 .value = "HOST:PORT",
-		 .help = "Join listener of an existing member (repeatable)",
-		 .repeated = true},
-		{.name = "--cluster-data-dir",
-		 .value = "DIRECTORY",
-		 .help = "Directory for this member's keys and certificates",
-		 .is_file = true},
-		{.name = "--node-id-path", .value = "FILE", .help = "Node UUID file", .is_file = true},
-		{.name = "--bootstrap-token-path",
-		 .value = "FILE",
-		 .help = "Bootstrap token file (mode 0600)",
-		 .is_file = true},
-	};
-	return options;
-}
-
-} // namespace
-
-std::vector<Option> neuwerkd_options(const std::vector<std::string> &names)
-{
-	std::vector<Option> chosen;
-	for (const Option &option : all_options())
-		if (names.empty() || option.name == "--config" ||
-		    std::ranges::find(names, option.name) != names.end())
-			chosen.push_back(option);
-	return chosen;
-}
 
 Result<> become_neuwerkd(const Session &session, std::vector<std::string> words)
 {
-	for (const Option &option : all_options())
+	for (const Option &option : command_of("config check")->options)
 		for (const std::string &value : session.words.all(option.name)) {
 			words.push_back(option.name);
 			words.push_back(value);
@@ -65,28 +15,47 @@ Result<> become_neuwerkd(const Session &session, std::vector<std::string> words)
 	return session.world.become_neuwerkd(words);
 }
 
-std::vector<Command> neuwerkd_commands()
+Handler setup_handler(const std::vector<std::string> &words)
+{
+	std::string joined;
+	for (const std::string &word : words)
+		joined += joined.empty() ? word : ' ' + word;
+	const auto run = [words, joined](const Session &session) {
+		std::vector<std::string> line = words;
+		for (const Option &option : command_of(joined)->options)
+			for (const std::string &value : session.words.all(option.name))
+				if (option.name != "--config") // become_neuwerkd() adds it.
+					line.push_back(option.is_flag() ? option.name
+									: option.name + '=' + value);
+		return become_neuwerkd(session, std::move(line));
+	};
+	return {.words = joined, .run = run, .offline = true};
+}
+
+std::vector<Handler> neuwerkd_handlers()
 {
 	return {
+		setup_handler({"setup"}),
+		{.words = "node take-over",
+		 .run =
+			 [](Session &session) {
+				 return become_neuwerkd(session,
+							{"node", "take-over", session.words.get("CHOICE")});
+			 },
+		 .offline = true},
 		{.words = "config check",
-		 .help = "Validate the local configuration; exit code 78 if it is invalid",
-		 .options = neuwerkd_options(),
 		 .run =
 			 [](Session &session) {
 				 return become_neuwerkd(session, {"config", "check"});
 			 },
 		 .offline = true},
 		{.words = "config explain",
-		 .help = "Print the effective configuration and the source of each value",
-		 .options = neuwerkd_options(),
 		 .run =
 			 [](Session &session) {
 				 return become_neuwerkd(session, {"config", "explain"});
 			 },
 		 .offline = true},
 		{.words = "node reset-identity",
-		 .help = "Give a cloned machine a new identity; stop neuwerkd first",
-		 .options = neuwerkd_options({"--cluster-data-dir", "--node-id-path"}),
 		 .run =
 			 [](Session &session) {
 				 return become_neuwerkd(session, {"node", "reset-identity"});

@@ -8,13 +8,10 @@
 
 namespace neuwerk::cli {
 
-// --config, and the flags of the cluster that `names` lists; empty: all of them.
-[[nodiscard]] std::vector<Option> neuwerkd_options(const std::vector<std::string> &names = {});
-
-// Becomes `neuwerkd <words> --option value …` with the options above that the command line gave.
+// Becomes `neuwerkd <words> --option value …` with those options of `config check` that the command line
+// gave.
 [[nodiscard]] Result<> become_neuwerkd(const Session &session, std::vector<std::string> words);
-// Returns an offline command that passes `options` and --config to `neuwerkd <words>`.
-[[nodiscard]] Command setup_command(const std::vector<std::string> &words, std::string help,
-				    const std::vector<Option> &options);
+// Returns an offline handler that passes all options of its command to `neuwerkd <words>`.
+[[nodiscard]] Handler setup_handler(const std::vector<std::string> &words);
 
 } // namespace neuwerk::cli

@@ -18,19 +18,12 @@ namespace neuwerk::cli {
 [[nodiscard]] Result<> emit_event(const Session &session, const std::string &topic,
 				  const std::string &subject, const std::string &payload);
 [[nodiscard]] Result<std::string> read_secret(const Session &session); // of FILE, however that was saved
-[[nodiscard]] Option fabric_option(const char *help);
 [[nodiscard]] Result<> check_for(const Words &words);
 
 // Of `history`, `changes` and `client show`.
-[[nodiscard]] Option since_option();
-[[nodiscard]] Option until_option();
 [[nodiscard]] Result<> add_period(const Session &session, Query &query);
 // Names the nodes that an answer lacks.
 [[nodiscard]] std::vector<std::string> node_warnings(const Json &answer);
-
-// Of `feed add` and `feed preview`.
-[[nodiscard]] std::vector<Option> list_reading_options();
-[[nodiscard]] Option entry_limit_option(std::uint64_t most);
 
 // What the tests look at: answers in, text out. The shapes are those of proto/neuwerk/v1/.
 [[nodiscard]] std::string render_status(const Json &status, const Style &style);
@@ -40,8 +33,6 @@ namespace neuwerk::cli {
 [[nodiscard]] std::string render_counters(const Json &counters, bool all, const Style &style);
 // nullopt: not JSON. For people, an event without a time of day has that of its arrival.
 [[nodiscard]] std::optional<Json> read_event(const StreamEvent &event, const Session &session);
-// --from, --name and --port
-[[nodiscard]] std::vector<Option> with_traffic_filters(std::vector<Option> options);
 
 // The completion script of a shell (bash, zsh, fish), made from the table of commands.
 [[nodiscard]] std::string completion_of(const std::string &shell);

@@ -28,9 +28,9 @@ Session::Render as_pair(const Session &session)
 	};
 }
 
-Command pair_change(const std::string &verb, const char *help)
+Handler pair_change(const std::string &verb)
 {
-	return {.words = "pair " + verb, .help = help, .run = [verb](Session &session) {
+	return {.words = "pair " + verb, .run = [verb](Session &session) {
 			return session.send("POST", "/api/v1/pair/" + verb, {}, as_pair(session));
 		}};
 }
@@ -66,51 +66,6 @@ Result<> replace_peer(const Session &session)
 	return {};
 }
 
-Option keepalived_config_option()
-{
-	return {.name = "--keepalived-config",
-		.value = "FILE",
-		.help = "Write keepalived's configuration to this path",
-		.is_file = true};
-}
-
-// As in userspace/daemon/neuwerkd_main.cpp.
-std::vector<Option> pair_setup_options()
-{
-	return {{.name = "--node",
-		 .value = "NUMBER",
-		 .help = "1 for the preferred node, 2 for the other",
-		 .max = 2,
-		 .min = 1},
-		{.name = "--peer", .value = "ADDRESS", .help = "Inside address of the other node"},
-		{.name = "--inside-address",
-		 .value = "ADDRESS",
-		 .help = "Floating gateway address of the clients",
-		 .repeated = true},
-		{.name = "--outside-address",
-		 .value = "ADDRESS",
-		 .help = "Floating public address",
-		 .repeated = true},
-		{.name = "--key-file",
-		 .value = "FILE",
-		 .help = "Copy of the other node's key",
-		 .is_file = true},
-		{.name = "--sync-peer",
-		 .value = "ADDRESS",
-		 .help = "Address of the other node on a separate link for its state"},
-		{.name = "--router-id",
-		 .value = "NUMBER",
-		 .help = "VRRP router id, unique in the peer's network and on each uplink",
-		 .max = 255,
-		 .min = 1},
-		{.name = "--member",
-		 .value = "ADDRESS",
-		 .help = "Admit a further member of the cluster, which takes no addresses",
-		 .repeated = true},
-		keepalived_config_option(),
-		{.name = "--replace", .help = "Replace a hand-written keepalived.conf and keep a copy"}};
-}
-
 } // namespace
 
 std::string pair_lines(const Json &pair)
@@ -123,26 +78,18 @@ std::string pair_lines(const Json &pair)
 		    " ms\n");
 }
 
-std::vector<Command> pair_commands()
+std::vector<Handler> pair_handlers()
 {
-	return {setup_command({"pair", "setup"}, "Configure this host and keepalived as one node of a pair",
-			      pair_setup_options()),
+	return {setup_handler({"pair", "setup"}),
 		{.words = "pair status",
-		 .help = "Show the active node, the lag and differing settings",
-		 .options = {watch_option()},
 		 .run =
 			 [](Session &session) {
 				 return session.show_watched("/api/v1/pair", as_pair(session));
 			 }},
-		pair_change("handover", "Make the peer the active node, and put this node in maintenance"),
-		pair_change("resume", "End the maintenance of this node"),
-		{.words = "pair replace",
-		 .help = "Forget a peer that is gone, and print the steps for a new machine",
-		 .run = replace_peer},
-		setup_command({"pair", "end"}, "Make this host a single gateway again",
-			      {{.name = "--leave",
-				.help = "Give up the floating addresses, which the other node keeps"},
-			       keepalived_config_option()})};
+		pair_change("handover"),
+		pair_change("resume"),
+		{.words = "pair replace", .run = replace_peer},
+		setup_handler({"pair", "end"})};
 }
 
 } // namespace neuwerk::cli

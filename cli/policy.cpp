@@ -72,30 +72,6 @@ Result<> confirm(const Session &session)
 	return {};
 }
 
-const Option message_option{.name = "--message", .value = "TEXT", .help = "Comment for the policy history"};
-
-constexpr std::uint64_t any_revision = ~std::uint64_t{0};
-
-std::vector<Option> write_options(std::initializer_list<Option> more)
-{
-	std::vector<Option> options = {
-		{.name = "--confirm",
-		 .value = "DURATION",
-		 .help = "Roll back unless `policy confirm` runs within this time, such as 5m"},
-		message_option,
-		{.name = "--if-revision",
-		 .value = "REVISION",
-		 .help = "Fail unless this is the current revision",
-		 .max = any_revision},
-		{.name = "--wait",
-		 .help = "Fail unless the node, or every leaderless member, enforces the policy"}};
-	options.insert(options.end(), more);
-	return options;
-}
-
-const Option group_argument{.name = "GROUP", .help = "Source group ID", .required = true};
-const Option rule_argument{.name = "RULE", .help = "Rule ID", .required = true};
-
 Query rule_query(const Session &session)
 {
 	return Query(text(policy_path, "/groups/", escaped(session.words.get("GROUP")), "/rules/",
@@ -125,27 +101,12 @@ Result<> set_rule(const Session &session)
 
 } // namespace
 
-std::vector<Command> policy_rule_commands()
+std::vector<Handler> policy_rule_handlers()
 {
 	return {
-		{.words = "policy rule get",
-		 .help = "Print a rule in the format that `policy rule set` accepts",
-		 .options = {group_argument, rule_argument},
-		 .run = [](Session &session) { return get_rule(session); }},
-		{.words = "policy rule set",
-		 .help = "Add, replace or move a rule",
-		 .options = write_options(
-			 {{.name = "--before",
-			   .value = "RULE",
-			   .help = "Place it before this rule (default: same position, or last)"},
-			  group_argument,
-			  rule_argument,
-			  policy_file_argument()}),
-		 .run = [](Session &session) { return set_rule(session); },
-		 .check = check_confirm},
+		{.words = "policy rule get", .run = get_rule},
+		{.words = "policy rule set", .run = set_rule, .check = check_confirm},
 		{.words = "policy rule delete",
-		 .help = "Delete a rule",
-		 .options = write_options({group_argument, rule_argument}),
 		 .run =
 			 [](Session &session) {
 				 return write_policy(session, {}, "DELETE", rule_query(session));
@@ -154,31 +115,15 @@ std::vector<Command> policy_rule_commands()
 	};
 }
 
-std::vector<Command> policy_commands()
+std::vector<Handler> policy_handlers()
 {
 	return {
 		{.words = "policy apply",
-		 .help = "Apply a policy file",
-		 .options = write_options(
-			 {{.name = "--yes", .help = "Skip the confirmation prompt"}, policy_file_argument()}),
 		 .run = [](Session &session) { return apply_policy(session, ask_terminal); },
 		 .check = check_confirm},
-		{.words = "policy validate",
-		 .help = "Check a policy file without applying it",
-		 .options = {policy_file_argument()},
-		 .run = [](Session &session) { return validate(session); }},
-		{.words = "policy rollback",
-		 .help = "Apply an earlier revision again",
-		 .options = {message_option,
-			     {.name = "REVISION",
-			      .help = "Revision from `policy history`",
-			      .required = true,
-			      .max = any_revision,
-			      .min = 1}},
-		 .run = [](Session &session) { return roll_back(session); }},
-		{.words = "policy confirm",
-		 .help = "Keep a policy that was applied with --confirm",
-		 .run = [](Session &session) { return confirm(session); }},
+		{.words = "policy validate", .run = validate},
+		{.words = "policy rollback", .run = roll_back},
+		{.words = "policy confirm", .run = confirm},
 	};
 }
 

@@ -23,7 +23,8 @@ using Ask = std::function<std::optional<std::string>(std::string_view question)>
 // Whether --confirm is a duration that leaves time to confirm.
 [[nodiscard]] Result<> check_confirm(const Words &words);
 
-// Applies the options of write_options(). If `revision` is not empty, it must be the current one.
+// Applies --confirm, --message, --if-revision and --wait. If `revision` is not empty, it must be the current
+// one.
 [[nodiscard]] Result<> write_policy(const Session &session, const Document &document, const char *method,
 				    Query query, std::string revision = {});
 

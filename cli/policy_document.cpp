@@ -80,12 +80,4 @@ void print_outcome(const Session &session, const Json &outcome)
 	session.print(session.is_table() ? outcome_text(outcome) : structured(outcome, session.style.format));
 }
 
-Option policy_file_argument()
-{
-	return {.name = "FILE",
-		.help = "JSON or YAML file, or - for stdin",
-		.required = true,
-		.is_file = true};
-}
-
 } // namespace neuwerk::cli

@@ -12,8 +12,6 @@ namespace neuwerk::cli {
 inline constexpr auto policy_patience = std::chrono::minutes(5); // 32 MiB compile that long at worst
 inline const std::string policy_path = "/api/v1/policy";
 
-[[nodiscard]] Option policy_file_argument();
-
 struct Document {
 	std::string name; // for messages: the file as it was typed, or "standard input"; empty: there is none
 	std::string text;

@@ -124,41 +124,14 @@ std::string render_policy_status(const Json &status, const Style &style)
 
 } // namespace
 
-std::vector<Command> policy_review_commands()
+std::vector<Handler> policy_review_handlers()
 {
-	constexpr std::uint64_t any_revision = ~std::uint64_t{0};
 	return {
-		{.words = "policy get",
-		 .help = "Print the current policy or an earlier revision",
-		 .options = {{.name = "--revision",
-			      .value = "REVISION",
-			      .help = "Revision from `policy history`",
-			      .max = any_revision,
-			      .min = 1}},
-		 .run = [](Session &session) { return get(session); }},
-		{.words = "policy diff",
-		 .help = "Show which rules and packets a policy file would affect",
-		 .options = {{.name = "--revision",
-			      .value = "REVISION",
-			      .help = "Revision to compare with (default: the current one)",
-			      .max = any_revision,
-			      .min = 1},
-			     {.name = "--exit-code", .help = "Exit with code 5 if the policies differ"},
-			     policy_file_argument()},
-		 .run = [](Session &session) { return diff(session); }},
-		{.words = "policy test",
-		 .help = "Run the tests in a policy; exit code 3 if one fails",
-		 .options = {{.name = "FILE",
-			      .help = "JSON or YAML file, or - for stdin (default: the current policy)",
-			      .is_file = true}},
-		 .run = [](Session &session) { return test(session); }},
-		{.words = "policy upgrade",
-		 .help = "Rewrite the dns_hostname rules of a file to hosts, and show the changes",
-		 .options = {{.name = "--dry-run", .help = "Only show the changes"}, policy_file_argument()},
-		 .run = [](Session &session) { return upgrade(session); },
-		 .offline = true},
+		{.words = "policy get", .run = get},
+		{.words = "policy diff", .run = diff},
+		{.words = "policy test", .run = test},
+		{.words = "policy upgrade", .run = upgrade, .offline = true},
 		{.words = "policy schema",
-		 .help = "Print the JSON Schema of the policy format",
 		 .run =
 			 [](Session &session) {
 				 const Format format =
@@ -168,7 +141,6 @@ std::vector<Command> policy_review_commands()
 				 });
 			 }},
 		{.words = "policy history",
-		 .help = "List the last 50 policy revisions",
 		 .run =
 			 [](Session &session) {
 				 return session.show(policy_path + "/history",
@@ -181,8 +153,6 @@ std::vector<Command> policy_review_commands()
 							     "no policy was ever applied"));
 			 }},
 		{.words = "policy status",
-		 .help = "Show which revision this node enforces",
-		 .options = {watch_option()},
 		 .run =
 			 [](Session &session) {
 				 return session.show_watched(

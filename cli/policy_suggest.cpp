@@ -68,43 +68,11 @@ Result<> check_unused_since(const Words &words)
 
 } // namespace
 
-std::vector<Command> policy_suggest_commands()
+std::vector<Handler> policy_suggest_handlers()
 {
-	const Option group{.name = "--group", .value = "GROUP", .help = "Only this source group"};
 	return {
-		{.words = "policy rule list",
-		 .help = "List the rules with their hit counts",
-		 .options = {group,
-			     {.name = "--unused", .help = "Only rules that nothing has used"},
-			     {.name = "--since",
-			      .value = "TIME",
-			      .help = "With --unused, ignore uses before this time, such as 30d"},
-			     {.name = "--sort",
-			      .value = "ORDER",
-			      .help = "Order of the rules",
-			      .choices = {"position", "hits", "last_used"}},
-			     {.name = "-n,--limit",
-			      .value = "LIMIT",
-			      .help = "Maximum number of rules (default 200)",
-			      .max = 10'000,
-			      .min = 1}},
-		 .run = list_rule_hits,
-		 .check = check_unused_since},
-		{.words = "policy suggest",
-		 .help = "Suggest rules for audited traffic, and list unused rules",
-		 .options = {{.name = "--since", .value = "TIME", .help = "Start of the period (default 7d)"},
-			     group,
-			     {.name = "--denied",
-			      .help = "Include traffic that a default denied or a deny rule audited"},
-			     {.name = "--wildcards",
-			      .help = "Replace five or more names of one domain by a wildcard"},
-			     {.name = "--only",
-			      .value = "GROUP/RULE",
-			      .help = "Keep only this suggested rule (repeatable)",
-			      .repeated = true},
-			     {.name = "--document",
-			      .help = "Print the whole policy with the new rules and tests"}},
-		 .run = suggest_policy},
+		{.words = "policy rule list", .run = list_rule_hits, .check = check_unused_since},
+		{.words = "policy suggest", .run = suggest_policy},
 	};
 }
 

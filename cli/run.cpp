@@ -146,31 +146,9 @@ Result<> run_behind_appliance(const Session &session)
 
 } // namespace
 
-std::vector<Command> run_commands()
+std::vector<Handler> run_handlers()
 {
-	return {{.words = "run",
-		 .help = "Run one command behind a private appliance",
-		 .options = {{.name = "--allow",
-			      .value = "DESTINATION",
-			      .help = "Allow NAME[:PORT], by default ports 80 and 443 (repeatable)",
-			      .repeated = true},
-			     {.name = "--policy",
-			      .value = "FILE",
-			      .help = "Apply this policy after --allow",
-			      .is_file = true},
-			     {.name = "--audit", .help = "Report denials, but let the traffic pass"},
-			     {.name = "--learn",
-			      .value = "FILE",
-			      .help = "Let the traffic pass, and write the policy that it needs",
-			      .is_file = true},
-			     {.name = "COMMAND",
-			      .help = "The program and its arguments, after --",
-			      .required = true,
-			      .repeated = true,
-			      .is_rest = true}},
-		 .run = run_behind_appliance,
-		 .check = check_run,
-		 .offline = true}};
+	return {{.words = "run", .run = run_behind_appliance, .check = check_run, .offline = true}};
 }
 
 } // namespace neuwerk::cli

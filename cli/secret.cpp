@@ -27,9 +27,8 @@ Result<std::string> read_secret(const Session &session)
 		.map([](const std::string &saved) { return std::string(trimmed(saved)); });
 }
 
-std::vector<Command> secret_commands()
+std::vector<Handler> secret_handlers()
 {
-	const Option name{.name = "NAME", .help = "Secret name, as in <secrets.NAME>", .required = true};
 	const auto set = [](Session &session) {
 		return read_secret(session).and_then([&](const std::string &value) {
 			return change_secret(session, "PUT", Json::object({{"value", value}}), " is set");
@@ -41,14 +40,9 @@ std::vector<Command> secret_commands()
 			as_list(session.style, {{"NAME", "name"}, {"UPDATED", "updated_at"}}, "no secrets"));
 	};
 	return {
-		{.words = "secret list", .help = "List the secret names", .run = list},
-		{.words = "secret set",
-		 .help = "Store a secret in encrypted form",
-		 .options = {name, {.name = "FILE", .help = "Value file", .required = true, .is_file = true}},
-		 .run = set},
+		{.words = "secret list", .run = list},
+		{.words = "secret set", .run = set},
 		{.words = "secret delete",
-		 .help = "Delete a secret",
-		 .options = {name},
 		 .run =
 			 [](Session &session) {
 				 return change_secret(session, "DELETE", Json(), " is deleted");

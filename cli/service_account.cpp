@@ -131,18 +131,6 @@ Result<> revoke_token(const Session &session)
 	return {};
 }
 
-const Option account_argument{
-	.name = "ACCOUNT", .help = "Account ID, or the name of an active account", .required = true};
-
-Option role_option(const char *help, bool required)
-{
-	return {.name = "--role",
-		.value = "ROLE",
-		.help = help,
-		.required = required,
-		.choices = {"readonly", "admin"}};
-}
-
 } // namespace
 
 Result<> check_ttl(const Words &words)
@@ -168,7 +156,7 @@ std::string ttl_of(const Words &words)
 	return is_known ? ttl : text(parse_duration_s(ttl, 1).value_or(0));
 }
 
-std::vector<Command> service_account_commands()
+std::vector<Handler> service_account_handlers()
 {
 	const std::vector<Column> columns = {{"ID", "id"},
 					     {"NAME", "name"},
@@ -179,56 +167,24 @@ std::vector<Command> service_account_commands()
 					     {"DESCRIPTION", "description"}};
 	return {
 		{.words = "service-account list",
-		 .help = "List the service accounts, including disabled ones",
 		 .run =
 			 [columns](Session &session) {
 				 return session.show(accounts_path,
 						     as_list(session.style, columns, "no service accounts"));
 			 }},
-		{.words = "service-account create",
-		 .help = "Create a service account",
-		 .options = {role_option("Highest role of the account's tokens", true),
-			     {.name = "--description", .value = "TEXT", .help = "Account description"},
-			     {.name = "NAME", .help = "Account name, preferably unique", .required = true}},
-		 .run = [](Session &session) { return create_account(session); }},
-		{.words = "service-account update",
-		 .help = "Change the name, role or description of an account",
-		 .options = {{.name = "--name", .value = "NAME", .help = "New account name"},
-			     role_option("Highest role of the account's tokens", false),
-			     {.name = "--description",
-			      .value = "TEXT",
-			      .help = "New description; \"\" removes it"},
-			     account_argument},
-		 .run = [](Session &session) { return update_account(session); }},
-		{.words = "service-account disable",
-		 .help = "Permanently disable an account and revoke its tokens",
-		 .options = {account_argument},
-		 .run = [](Session &session) { return disable_account(session); }},
+		{.words = "service-account create", .run = create_account},
+		{.words = "service-account update", .run = update_account},
+		{.words = "service-account disable", .run = disable_account},
 		{.words = "token mint",
-		 .help = "Create and print a service account token",
-		 .options = {{.name = "--name", .value = "NAME", .help = "Label shown by `token list`"},
-			     {.name = "--ttl",
-			      .value = "DURATION",
-			      .help = "Lifetime, such as 12h, 30d or 1y (default 90d)"},
-			     {.name = "--eternal", .help = "Create a token that never expires"},
-			     role_option("Token role, by default that of the account", false),
-			     account_argument},
-		 .run = [](Session &session) { return mint_token(session); },
+		 .run = mint_token,
 		 .check = [](const Words &words) -> Result<> {
 			 if (words.has("--ttl") && words.has("--eternal"))
 				 return fail(ErrorKind::invalid_argument,
 					     "--ttl and --eternal are mutually exclusive");
 			 return check_ttl(words);
 		 }},
-		{.words = "token list",
-		 .help = "List an account's tokens, including revoked ones",
-		 .options = {account_argument},
-		 .run = [](Session &session) { return list_tokens(session); }},
-		{.words = "token revoke",
-		 .help = "Revoke a service account token; for a user, use `auth token revoke`",
-		 .options = {account_argument,
-			     {.name = "TOKEN_ID", .help = "Token ID from `token list`", .required = true}},
-		 .run = [](Session &session) { return revoke_token(session); }},
+		{.words = "token list", .run = list_tokens},
+		{.words = "token revoke", .run = revoke_token},
 	};
 }
 

@@ -39,19 +39,11 @@ Result<> end_session(Session &session)
 
 } // namespace
 
-std::vector<Command> sessions_commands()
+std::vector<Handler> sessions_handlers()
 {
-	return {{.words = "auth session list", .help = "List the console sessions", .run = list_sessions},
-		{.words = "auth session end",
-		 .help = "End a session, and revoke the token with which it began",
-		 .options = {{.name = "ID", .help = "Session id", .required = true}},
-		 .run = end_session},
-		{.words = "auth session end-all",
-		 .help = "End all sessions of a user, and list the tokens that the user created",
-		 .options = {{.name = "SUBJECT",
-			      .help = "Subject from `auth session list`; it is not checked",
-			      .required = true}},
-		 .run = [](Session &session) {
+	return {{.words = "auth session list", .run = list_sessions},
+		{.words = "auth session end", .run = end_session},
+		{.words = "auth session end-all", .run = [](Session &session) {
 			 return emit_event(session, "user.disabled", session.words.get("SUBJECT"), "");
 		 }}};
 }

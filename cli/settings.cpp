@@ -5,7 +5,6 @@
 #include "client/client.h"
 #include "store/records/node_settings.h"
 
-#include <algorithm>
 #include <cctype>
 
 namespace neuwerk::cli {
@@ -54,20 +53,12 @@ Result<> check_choice(const std::string &word, const Words &words)
 	return duration_s ? Result<>() : tl::unexpected(duration_s.error());
 }
 
-Command command_for(const records::NodeSetting &setting)
+Handler command_for(const records::NodeSetting &setting)
 {
 	std::string argument(setting.field);
 	for (char &letter : argument)
 		letter = static_cast<char>(std::toupper(letter));
-	std::vector<std::string> choices(setting.choices.begin(), setting.choices.end());
-	choices.emplace_back("default");
 	return {.words = text("settings ", setting.name),
-		.help = text("Change ", setting.what),
-		.options = {{.name = argument,
-			     .help = "New value (`default` removes the override)",
-			     .required = true,
-			     .choices = std::move(choices)},
-			    {.name = "--for", .value = "DURATION", .help = "Revert after this time"}},
 		.run =
 			[&setting, argument](Session &session) {
 				return choose(setting, session.words.get(argument), session);
@@ -75,45 +66,20 @@ Command command_for(const records::NodeSetting &setting)
 		.check = [argument](const Words &words) { return check_choice(words.get(argument), words); }};
 }
 
-std::vector<std::string> setting_names()
-{
-	std::vector<std::string> names{"performance-mode", "threat-intel", "tls-intercept-ca"};
-	for (const records::NodeSetting &setting : records::node_settings())
-		names.emplace_back(setting.name);
-	std::ranges::sort(names);
-	return names;
-}
-
 } // namespace
 
-std::vector<Command> settings_commands()
+std::vector<Handler> settings_handlers()
 {
-	std::vector<Command> commands{
+	std::vector<Handler> commands{
 		{.words = "settings get",
-		 .help = "Show a setting",
-		 .options = {{.name = "SETTING",
-			      .help = "Setting name",
-			      .required = true,
-			      .choices = setting_names()}},
 		 .run =
 			 [](Session &session) {
 				 return session.show(path_of(session.words.get("SETTING")),
 						     as_object(session.style));
 			 }},
-		{.words = "settings set performance-mode",
-		 .help = "Enable or disable audit findings and the wiretap",
-		 .options =
-			 {{.name = "STATE", .help = "New state", .required = true, .choices = {"on", "off"}}},
-		 .run = [](Session &session) { return set_performance_mode(session); }},
+		{.words = "settings set performance-mode", .run = set_performance_mode},
 		{.words = "settings set threat-intel",
-		 .help = "Turn threat intelligence on or off, or set its alert threshold",
-		 .options =
-			 {{.name = "--enabled", .value = "STATE", .help = "State", .choices = {"on", "off"}},
-			  {.name = "--alert-threshold",
-			   .value = "SEVERITY",
-			   .help = "Lowest severity for alerts",
-			   .choices = {"low", "medium", "high", "critical"}}},
-		 .run = [](Session &session) { return set_threat_intel(session); },
+		 .run = set_threat_intel,
 		 .check = [](const Words &words) -> Result<> {
 			 if (!words.has("--enabled") && !words.has("--alert-threshold"))
 				 return fail(ErrorKind::invalid_argument,

@@ -54,19 +54,12 @@ Result<> test(const Session &session)
 	return {};
 }
 
-const Option id_argument{.name = "ID", .help = "Provider ID from `sso provider list`", .required = true};
-const Option file_argument{.name = "FILE",
-			   .help = "JSON file with the provider's fields, or - for stdin",
-			   .required = true,
-			   .is_file = true};
-
 } // namespace
 
-std::vector<Command> sso_commands()
+std::vector<Handler> sso_handlers()
 {
 	return {
 		{.words = "sso provider list",
-		 .help = "List the providers, including disabled ones",
 		 .run =
 			 [](Session &session) {
 				 return session.show(providers_path,
@@ -81,28 +74,16 @@ std::vector<Command> sso_commands()
 							     "no SSO providers"));
 			 }},
 		{.words = "sso provider get",
-		 .help = "Show a provider, without its secret",
-		 .options = {id_argument},
 		 .run =
 			 [](Session &session) {
 				 return session.show(path_of(session), as_object(session.style));
 			 }},
 		{.words = "sso provider create",
-		 .help = "Create a provider",
-		 .options = {file_argument},
 		 .run = [](Session &session) { return send_file(session, "POST", providers_path); }},
 		{.words = "sso provider update",
-		 .help = "Update the provider fields that a file contains",
-		 .options = {id_argument, file_argument},
 		 .run = [](Session &session) { return send_file(session, "PUT", path_of(session)); }},
-		{.words = "sso provider test",
-		 .help = "Test that the provider is reachable; exit code 8 if it is not",
-		 .options = {id_argument},
-		 .run = [](Session &session) { return test(session); }},
-		{.words = "sso provider delete",
-		 .help = "Delete a provider",
-		 .options = {id_argument},
-		 .run = [](Session &session) { return erase(session); }},
+		{.words = "sso provider test", .run = test},
+		{.words = "sso provider delete", .run = erase},
 	};
 }
 

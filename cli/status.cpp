@@ -131,17 +131,11 @@ std::string render_status(const Json &status, const Style &style)
 	return out + check_table(status["checks"], status["ready"].truth());
 }
 
-std::vector<Command> status_commands()
+std::vector<Handler> status_handlers()
 {
 	return {
-		{.words = "status",
-		 .help = "Show the node's health and active policy",
-		 .options = {watch_option()},
-		 .run = [](Session &session) { return show_status(session); }},
-		{.words = "ready",
-		 .help = "Check readiness; exit code 8 if the node is not ready",
-		 .options = {{.name = "--dataplane", .help = "Check only packet forwarding"}},
-		 .run = [](Session &session) { return show_ready(session); }},
+		{.words = "status", .run = show_status},
+		{.words = "ready", .run = show_ready},
 	};
 }
 

@@ -46,18 +46,11 @@ Result<> dump(const Session &session)
 
 } // namespace
 
-std::vector<Command> sysdump_commands()
+std::vector<Handler> sysdump_handlers()
 {
 	return {
-		{.words = "sysdump",
-		 .help = "Write a diagnostic archive with secrets redacted",
-		 .options = {{.name = "--output",
-			      .value = "PATH",
-			      .help = "Output file (default /tmp/neuwerk-sysdump-<time>.tar.gz)",
-			      .is_file = true}},
-		 .run = [](Session &session) { return dump(session); }},
+		{.words = "sysdump", .run = dump},
 		{.words = "debug limits",
-		 .help = "List the limits on API requests, records and identities",
 		 .run =
 			 [](Session &session) {
 				 return session.show("/api/v1/limits", as_list(session.style,

@@ -8,8 +8,6 @@ namespace neuwerk::cli {
 
 namespace {
 
-constexpr std::uint64_t threat_limit_count = 10'000;
-
 const std::string silences_path = "/api/v1/threats/silences";
 
 Result<> list_threats(Session &session)
@@ -63,41 +61,12 @@ Result<> delete_silence(Session &session)
 
 } // namespace
 
-std::vector<Command> threat_commands()
+std::vector<Handler> threat_handlers()
 {
-	return {{.words = "threat list",
-		 .help = "List queries and connections that matched a threat feed",
-		 .options = {{.name = "--severity",
-			      .value = "SEVERITY",
-			      .help = "Filter by severity",
-			      .choices = {"low", "medium", "high", "critical"},
-			      .repeated = true},
-			     {.name = "--feed", .value = "NAME", .help = "Filter by feed", .repeated = true},
-			     {.name = "--group",
-			      .value = "ID",
-			      .help = "Filter by source group",
-			      .repeated = true},
-			     {.name = "--alertable",
-			      .help = "Show only findings at or above the alert threshold"},
-			     {.name = "-n,--limit",
-			      .value = "LIMIT",
-			      .help = "Maximum number of findings",
-			      .max = threat_limit_count,
-			      .min = 1}},
-		 .run = list_threats},
-		{.words = "threat silence",
-		 .help = "Hide the findings for an address or a hostname; denials stay",
-		 .options = {{.name = "INDICATOR", .help = "Address or hostname", .required = true},
-			     {.name = "--regex", .help = "INDICATOR is a regular expression for hostnames"},
-			     {.name = "--reason",
-			      .value = "TEXT",
-			      .help = "Reason, shown by `threat silences`"}},
-		 .run = add_silence},
-		{.words = "threat silences", .help = "List the silences", .run = list_silences},
-		{.words = "threat unsilence",
-		 .help = "Delete a silence",
-		 .options = {{.name = "ID", .help = "Silence id", .required = true}},
-		 .run = delete_silence}};
+	return {{.words = "threat list", .run = list_threats},
+		{.words = "threat silence", .run = add_silence},
+		{.words = "threat silences", .run = list_silences},
+		{.words = "threat unsilence", .run = delete_silence}};
 }
 
 } // namespace neuwerk::cli

@@ -130,43 +130,9 @@ Result<> run_capture(const Session &session)
 
 } // namespace
 
-std::vector<Command> capture_commands() // NOLINT(misc-use-internal-linkage): commands.cpp declares it
+std::vector<Handler> capture_handlers() // NOLINT(misc-use-internal-linkage): commands.cpp declares it
 {
-	const auto filter = [](const char *name, const char *value, const char *help) {
-		return Option{.name = name, .value = value, .help = help, .repeated = true};
-	};
-	const std::vector<Option> options{
-		{.name = "-w,--write",
-		 .value = "FILE",
-		 .help = "Output file, or - for stdout (default)",
-		 .is_file = true},
-		filter("--address", "ADDRESS", "Filter by inside, remote or SNAT address or network"),
-		filter("--port", "PORT", "Filter by port or range (1000-2000) at either end"),
-		filter("--proto", "PROTOCOL", "Filter by protocol name or number"),
-		filter("--rule", "GROUP/RULE", "Filter by the rule or group that decided"),
-		filter("--verdict", "VERDICT",
-		       "Filter by forwarded, denied, dropped, generated or a verdict"),
-		filter("-i,--interface", "NAME", "Show packets as they cross this data port, or any"),
-		{.name = "-s,--snaplen",
-		 .value = "BYTES",
-		 .help = "Keep only this much of each packet",
-		 .max = 262'144},
-		{.name = "-c,--count",
-		 .value = "COUNT",
-		 .help = "Stop after this many packets",
-		 .max = 1'000'000'000,
-		 .min = 1},
-		{.name = "--duration", .value = "DURATION", .help = "Stop after this time (default 10m)"},
-		{.name = "--size", .value = "SIZE", .help = "Stop at this file size (default 100M)"},
-		{.name = "--node",
-		 .value = "NODE",
-		 .help = "Capture on the cluster member with this name or id"},
-		filter("EXPRESSION", "", "Filter in tcpdump's syntax")};
-	return {{.words = "capture",
-		 .help = "Capture packets with their verdicts and rules as pcapng",
-		 .options = options,
-		 .run = run_capture,
-		 .check = [](const Words &words) {
+	return {{.words = "capture", .run = run_capture, .check = [](const Words &words) {
 			 return start_path(words).map([](const std::string &) {});
 		 }}};
 }

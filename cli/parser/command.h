@@ -1,7 +1,6 @@
 // Declares the table of commands and options, and the values that a command line gives them.
 //
-// The parser, the help, the completions and the test that compares the manual with the program all read the
-// same table.
+// The build generates the table from cli/declarations. The parser, the help and the completions read it.
 #pragma once
 
 #include "base/result.h"
@@ -17,6 +16,9 @@ namespace neuwerk::cli {
 
 class Session;
 
+// What the shells offer for a value, besides its choices. The last four are names from the appliance.
+enum class Completes { nothing, file, context, group, rule, group_and_rule, feed };
+
 // An option "--limit" or "-n,--limit", or a positional argument, which is spelled in capitals: "FILE".
 struct Option {
 	std::string name;
@@ -27,8 +29,7 @@ struct Option {
 	std::uint64_t max = 0; // not 0: a number from `min` up to this
 	std::uint64_t min = 0;
 	bool repeated = false;
-	bool is_file = false;     // for completion
-	bool is_context = false;  // its value is the name of a context; for completion
+	Completes completes = Completes::nothing;
 	std::string missing = {}; // error if absent; by default "missing <name>"
 	std::string key = {};     // its key in Words; by default the long name
 	bool is_rest = false;     // It is the last option, and takes all words after `--`.
@@ -75,10 +76,9 @@ private:
 	std::map<std::string, std::vector<std::string>> values_;
 };
 
-struct Command {
-	std::string words; // "policy apply"
-	std::string help;  // one line
-	std::vector<Option> options = {};
+// The code of the declared command with the same words.
+struct Handler {
+	std::string words;
 	std::function<Result<>(Session &)> run;
 	// Validates combinations of options. A failure is a usage error.
 	std::function<Result<>(const Words &)> check = {};
@@ -86,13 +86,47 @@ struct Command {
 	bool local = false;   // contacts the local host and ignores the context
 };
 
+struct Command {
+	std::string words; // "policy apply"
+	std::string help;  // one line
+	std::string usage; // "neuwerkctl policy apply [--wait] FILE"
+	std::string page;  // "policy" for neuwerkctl-policy(1)
+	std::vector<Option> options;
+	std::vector<std::string> examples; // lines for a shell
+	Handler handler = {};
+};
+
+// Words that need a verb.
 struct Noun {
 	std::string words; // "policy", "auth key"
 	std::string help;
 };
 
+// A section of `neuwerkctl --help`.
+struct Group {
+	std::string title;
+	std::string guide; // how to choose between its commands; may be empty
+	std::vector<std::string> examples;
+	std::vector<std::string> words; // the first words of its commands
+};
+
+struct Declarations {
+	std::vector<Command> commands;
+	std::vector<Noun> nouns;
+	std::vector<Option> global_options; // anywhere on the line
+	std::vector<Group> groups;
+};
+
+[[nodiscard]] Declarations read_declarations(); // generated; the commands have no handlers yet
+[[nodiscard]] std::vector<Handler> all_handlers();
+
 [[nodiscard]] const std::vector<Command> &all_commands();
-[[nodiscard]] const std::vector<Noun> &all_nouns();        // words that need a verb
-[[nodiscard]] const std::vector<Option> &global_options(); // anywhere on the line
+[[nodiscard]] const std::vector<Noun> &all_nouns();
+[[nodiscard]] const std::vector<Option> &global_options();
+[[nodiscard]] const std::vector<Group> &all_groups();
+[[nodiscard]] const Command *command_of(std::string_view words); // null if there is none
+// The words that may follow: "list", "rotate" and "retire" after "auth key", and the first words after "".
+[[nodiscard]] std::vector<std::string> words_after(const std::string &words);
+[[nodiscard]] std::string summary_of(std::string_view words); // of a command or a noun; else empty
 
 } // namespace neuwerk::cli

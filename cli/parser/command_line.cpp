@@ -8,12 +8,12 @@
 #include "base/version/version.h"
 #include "client/client.h"
 #include "corrections.h"
+#include "help.h"
 
 #include <CLI/CLI.hpp>
 
 #include <algorithm>
 #include <deque>
-#include <sstream>
 
 namespace neuwerk::cli {
 
@@ -31,30 +31,20 @@ const std::string file_argument = "FILE";
 const Option file_option{.name = "-f,--file,--filename", .value = "FILE", .help = ""};
 
 struct Tree {
-	CLI::App root{"Manage and inspect a Neuwerk egress firewall.", "neuwerkctl"};
+	CLI::App root{"", "neuwerkctl"};
 	std::map<std::string, CLI::App *> apps; // by their words; "" is the root
 	std::map<std::string, std::deque<Slot>> slots;
 };
-
-std::string help_of(const Option &option)
-{
-	std::string help = option.help;
-	for (std::size_t i = 0; i < option.choices.size(); i++)
-		help += (i == 0 ? ": " : ", ") + option.choices[i];
-	return option.required ? help + " (required)" : help;
-}
 
 void add_option(Tree &tree, const std::string &words, const Option &option)
 {
 	CLI::App &app = *tree.apps.at(words);
 	Slot &slot = tree.slots[words].emplace_back(Slot{&option, nullptr, {}});
 	if (option.is_flag()) {
-		const std::string help = help_of(option);
-		slot.parsed = app.add_flag(option.name, help);
+		slot.parsed = app.add_flag(option.name);
 		return;
 	}
-	slot.parsed = app.add_option(option.name, slot.values, help_of(option))
-			      ->option_text(option.is_positional() ? " " : option.value)
+	slot.parsed = app.add_option(option.name, slot.values)
 			      ->expected(1)
 			      ->multi_option_policy(option.repeated ? CLI::MultiOptionPolicy::TakeAll
 								    : CLI::MultiOptionPolicy::TakeLast)
@@ -67,12 +57,7 @@ CLI::App &app_of(Tree &tree, const std::string &words)
 		return *found->second;
 	const auto blank = words.rfind(' ');
 	CLI::App &parent = app_of(tree, blank == std::string::npos ? "" : words.substr(0, blank));
-	std::string help;
-	for (const Noun &noun : all_nouns())
-		if (noun.words == words)
-			help = noun.help;
-	CLI::App *app = parent.add_subcommand(words.substr(blank + 1), help)->fallthrough();
-	app->footer("For global options, run: neuwerkctl --help");
+	CLI::App *app = parent.add_subcommand(words.substr(blank + 1))->fallthrough();
 	app->require_subcommand(0, 1);
 	tree.apps[words] = app;
 	return *app;
@@ -86,15 +71,12 @@ void build(Tree &tree)
 	for (const Option &option : global_options())
 		add_option(tree, "", option);
 	for (const Command &command : all_commands()) {
-		CLI::App &app = app_of(tree, command.words);
-		app.description(command.help);
+		app_of(tree, command.words);
 		for (const Option &option : command.options)
 			add_option(tree, command.words, option);
 		if (std::ranges::any_of(command.options,
-					[](const Option &option) { return option.name == file_argument; })) {
+					[](const Option &option) { return option.name == file_argument; }))
 			add_option(tree, command.words, file_option);
-			tree.slots[command.words].back().parsed->group(""); // not in the help
-		}
 	}
 }
 
@@ -106,14 +88,6 @@ std::string reached(const Tree &tree)
 		if (app->parsed() && each.size() > words.size())
 			words = each;
 	return words;
-}
-
-const Command *command_of(const std::string &words)
-{
-	for (const Command &command : all_commands())
-		if (command.words == words)
-			return &command;
-	return nullptr;
 }
 
 // Uses the messages of the earlier Rust implementation: "unknown auth key action: x", "missing cluster
@@ -204,43 +178,21 @@ std::string read_values(Tree &tree, const std::string &command, Words &words)
 	return {};
 }
 
-// Returns a usage line such as "neuwerkctl auth key list|rotate|retire". The top level has one line per noun.
-std::string usage_of_noun(const Tree &tree, const std::string &words)
+Parsed wrong(const std::string &what, const std::string &words)
 {
-	const auto apps = tree.apps.at(words)->get_subcommands([](const CLI::App *) { return true; });
-	if (words.empty()) {
-		std::string out = "neuwerkctl COMMAND [OPTIONS]\n\n";
-		for (const CLI::App *app : apps) {
-			const std::string name = app->get_name();
-			out += text("  ", name, std::string(17 - name.size(), ' '), app->get_description(),
-				    '\n');
-		}
-		return out + "\nFor details, run: neuwerkctl help COMMAND";
-	}
-	std::string verbs;
-	for (const CLI::App *app : apps)
-		verbs += (verbs.empty() ? "" : "|") + app->get_name();
-	return text("neuwerkctl ", words, ' ', verbs);
+	return {.usage_error = text(what, "\n\nusage: ", usage_of(words))};
 }
 
-Parsed wrong(const Tree &tree, const std::string &what, const std::string &words)
-{
-	const Command *command = command_of(words);
-	return {.usage_error =
-			text(what, "\n\nusage: ", command ? usage_of(*command) : usage_of_noun(tree, words))};
-}
-
-Parsed wrong_option(const Tree &tree, const std::string &option, const std::string &words)
+Parsed wrong_option(const std::string &option, const std::string &words)
 {
 	const std::string meant = meant_option(option, words);
-	return wrong(tree,
-		     fault_of_noun(words, option) +
+	return wrong(fault_of_noun(words, option) +
 			     (meant.empty() ? "" : text(": did you mean `", meant, "`?")),
 		     words);
 }
 
 // `words` were recognised, `extra` was not.
-Parsed wrong_word(const Tree &tree, const std::vector<std::string> &arguments, const std::string &words,
+Parsed wrong_word(const std::vector<std::string> &arguments, const std::string &words,
 		  const std::string &extra)
 {
 	const std::string first = words.substr(0, words.find(' '));
@@ -250,21 +202,17 @@ Parsed wrong_word(const Tree &tree, const std::vector<std::string> &arguments, c
 		what = text("unknown command: ", extra, ' ', words); // `get policy`
 	else if (command_of(words))
 		what = text(words, ": '", extra, "' was not expected");
-	std::vector<std::string> known;
-	for (const CLI::App *app :
-	     tree.apps.at(words)->get_subcommands([](const CLI::App *) { return true; }))
-		known.push_back(app->get_name());
-	const std::string near = nearest(extra, known);
+	const std::string near = nearest(extra, words_after(words));
 	const std::string noun = words.empty() ? near : text(words, ' ', near);
 	const bool is_noun = !near.empty() && !command_of(noun);
 	const auto behind = std::ranges::find(arguments, extra) + 1;
 	const bool is_last = std::all_of(behind, arguments.end(),
 					 [](const std::string &each) { return each.starts_with('-'); });
 	if (const auto meant = is_noun && is_last ? std::nullopt : meant_line(arguments))
-		return wrong(tree, text(what, ": did you mean `", meant->line, "`?"), meant->command->words);
+		return wrong(text(what, ": did you mean `", meant->line, "`?"), meant->command->words);
 	if (is_noun)
-		return wrong(tree, text(what, ": did you mean `neuwerkctl ", noun, "`?"), noun);
-	return wrong(tree, what, words);
+		return wrong(text(what, ": did you mean `neuwerkctl ", noun, "`?"), noun);
+	return wrong(what, words);
 }
 
 // Rewrites `help policy apply` and `policy help` to --help, and `version` to --version.
@@ -304,20 +252,6 @@ std::vector<std::string> take_rest(std::vector<std::string> &line)
 
 } // namespace
 
-std::string usage_of(const Command &command)
-{
-	std::string options, positionals;
-	for (const Option &option : command.options) {
-		std::string each = option.is_positional() ? option.name : option.long_name();
-		if (!option.is_positional() && !option.value.empty())
-			each += ' ' + option.value;
-		if (!option.required)
-			each = '[' + each + ']';
-		(option.is_positional() ? positionals : options) += (option.is_rest ? " -- " : " ") + each;
-	}
-	return text("neuwerkctl ", command.words, options, positionals);
-}
-
 Parsed parse_command_line(const std::vector<std::string> &arguments)
 {
 	Tree tree;
@@ -328,12 +262,12 @@ Parsed parse_command_line(const std::vector<std::string> &arguments)
 	std::string answer;
 	try {
 		tree.root.parse(reversed);
-	} catch (const CLI::Success &asked) {
-		std::ostringstream out, errors;
-		tree.root.exit(asked, out, errors);
-		answer = out.str();
+	} catch (const CLI::CallForVersion &version) {
+		answer = text(version.what(), '\n');
+	} catch (const CLI::CallForHelp &) {
+		answer = help_of(reached(tree));
 	} catch (const CLI::ParseError &error) {
-		return wrong(tree, error.what(), reached(tree));
+		return wrong(error.what(), reached(tree));
 	}
 	const std::string words = reached(tree);
 	const Command *command = command_of(words);
@@ -343,23 +277,23 @@ Parsed parse_command_line(const std::vector<std::string> &arguments)
 	const auto word =
 		std::ranges::find_if(extras, [](const std::string &each) { return !each.starts_with('-'); });
 	if (command && answer.empty() && option != extras.end() && option == extras.begin())
-		return wrong_option(tree, *option, words); // The next word may be its value.
+		return wrong_option(*option, words); // The next word may be its value.
 	if (word != extras.end() && (!command || answer.empty()))
-		return wrong_word(tree, line, words, *word);
+		return wrong_word(line, words, *word);
 	if (!answer.empty())
 		return {.answer = std::move(answer)};
 	if (option != extras.end())
-		return wrong_option(tree, *option, words);
+		return wrong_option(*option, words);
 	if (!command)
-		return wrong(tree, fault_of_noun(words, ""), words);
+		return wrong(fault_of_noun(words, ""), words);
 	if (takes_rest(command) && !std::exchange(tree.slots[words].back().values, std::move(rest)).empty())
-		return wrong(tree, "put -- before the command", words);
+		return wrong("put -- before the command", words);
 	Order order{command, {}};
 	if (const std::string fault = read_values(tree, words, order.words); !fault.empty())
-		return wrong(tree, fault, words);
-	if (command->check)
-		if (const auto checked = command->check(order.words); !checked)
-			return wrong(tree, checked.error().what, words);
+		return wrong(fault, words);
+	if (command->handler.check)
+		if (const auto checked = command->handler.check(order.words); !checked)
+			return wrong(checked.error().what, words);
 	return {.order = std::move(order)};
 }
 

@@ -23,7 +23,4 @@ struct Parsed {
 // `arguments` excludes the program name. The forms `help WORDS`, `version` and `-f FILE` are accepted too.
 [[nodiscard]] Parsed parse_command_line(const std::vector<std::string> &arguments);
 
-// "neuwerkctl policy apply [--wait] FILE"
-[[nodiscard]] std::string usage_of(const Command &command);
-
 } // namespace neuwerk::cli

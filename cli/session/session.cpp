@@ -77,7 +77,7 @@ Result<Target> target_of(const Command &command, const Words &words, World &worl
 	}
 	auto target = choose_target(wanted, contexts, world.variable);
 	const bool is_asked_for = !wanted.server.empty() || !wanted.context.empty();
-	if (target && command.local && !target->server.empty() && !is_asked_for)
+	if (target && command.handler.local && !target->server.empty() && !is_asked_for)
 		return Target{.socket = default_socket};
 	return target;
 }
@@ -148,7 +148,7 @@ Result<> run_order(const Order &order, World &world, Target &asked)
 	const Style style = style_of(order.words, world);
 	ReplicaCount replicas;
 	std::unique_ptr<Transport> transport;
-	if (!order.command->offline) {
+	if (!order.command->handler.offline) {
 		auto target = target_of(*order.command, order.words, world);
 		if (!target)
 			return tl::unexpected(target.error());
@@ -163,7 +163,8 @@ Result<> run_order(const Order &order, World &world, Target &asked)
 		});
 	}
 	Session session(world, order.words, style, transport.get());
-	return order.command->run(session).and_then([&] { return report_replicas(session, replicas); });
+	return order.command->handler.run(session).and_then(
+		[&] { return report_replicas(session, replicas); });
 }
 
 } // namespace
@@ -292,20 +293,6 @@ Result<> Session::follow(const std::string &path, const RenderEvent &render) con
 			print(line);
 			return ++count != limit;
 		});
-}
-
-Option watch_option()
-{
-	return {.name = "--watch", .help = "Refresh every 2 seconds until Ctrl-C"};
-}
-
-Option count_option()
-{
-	return {.name = "-n,--count",
-		.value = "COUNT",
-		.help = "Exit after this many events",
-		.max = 1'000'000'000,
-		.min = 1};
 }
 
 Session::Render as_list(const Style &style, std::vector<Column> columns, std::string none, std::string key)

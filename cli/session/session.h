@@ -31,6 +31,8 @@ struct World {
 	// See listener_at.h; empty: not asked.
 	std::function<std::string(const std::string &endpoint)> listener_at = {};
 	std::function<bool()> has_neuwerkd = {}; // whether this host has that program; empty: it has
+	// Makes the process exit silently with code 0 after this time; empty: it cannot.
+	std::function<void(std::chrono::milliseconds)> exit_after = {};
 };
 
 // Runs one command line (without the name of the program); the exit code.
@@ -96,9 +98,6 @@ public:
 private:
 	Transport *transport_;
 };
-
-[[nodiscard]] Option watch_option();
-[[nodiscard]] Option count_option();
 
 // `render` of a list of objects, see listed(). `key`: the member that holds the list; empty: the answer
 // itself.

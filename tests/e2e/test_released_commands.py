@@ -26,7 +26,7 @@ class ReleasedCommands(unittest.TestCase):
         self.assertEqual(changes(expected, shape), [])
 
     def test_every_command_is_covered_or_listed_with_a_reason(self) -> None:
-        # cli/manual_test.cpp keeps these pages equal to the program.
+        # These pages and the program are generated from the same declarations.
         commands = {command for page in (ROOT / "docs/reference/cli").glob("*.md")
                     for command in re.findall(r"^## neuwerkctl (.+)", page.read_text(), re.MULTILINE)}
         lines_run = {line.partition(":")[0] + " " for shape in self.shapes.values() for line in shape}

@@ -150,6 +150,29 @@ class Tidy(unittest.TestCase):
         self.assertEqual(self.tidy("--fix")[0], 0)
         self.assertEqual((self.tree / page).read_text(), "## API\n\nProse.\n\n| Body | 2 MiB |\n\n## DNS\n\n| Chain | 16 |\n")
 
+    def test_the_command_reference_follows_the_declarations(self):
+        page, source = "docs/reference/cli/feed.md", "cli/declarations/feed.toml"
+        self.write("cli/declarations/neuwerkctl.toml", 'pages = ["feed"]\ngroups.all = {title = "All", examples = []}\n[options]\n')
+        self.write(source, 'title = "Feeds"\nintroduction = "Lists."\n[commands.feeds]\nsummary = "List feeds"\ngroup = "all"\n'
+                           'description = "Lists."\nexamples = ["neuwerkctl feeds"]\noptions."--limit N" = {help = "Rows.", max = 9}\n')
+        self.write("docs/reference/cli.md", "Prose.\n\n<!-- generated: commands -->\n\n<!-- end -->\n")
+        self.write(page, "")
+        self.assertEqual(self.tidy("--fix")[0], 0)
+        self.change(source, "max = 9", "max = 10")
+        self.expect(f"{page}: older than cli/declarations")
+        self.change(source, "List feeds", "Show feeds")
+        self.expect("docs/reference/cli.md: older than cli/declarations")
+        self.assertEqual(self.tidy("--fix")[0], 0)
+        self.assertIn("- `--limit N`: Rows. The range is 0 to 10.\n", (self.tree / page).read_text())
+        self.assertRegex((self.tree / "docs/reference/cli.md").read_text(), r"(?s)^Prose.*#neuwerkctl-feeds\): Show feeds")
+        self.write("docs/reference/cli/old.md", "")
+        self.expect("docs/reference/cli/old.md: no file in cli/declarations declares this page")
+        for right, wrong, finding in (("max =", "most =", "feed.toml: feeds: --limit N: "), ('"all"', '"other"', "feeds: `group` is one of all"),
+                                      ('["neuwerkctl feeds"]', "[]", "feeds: give at least one example")):
+            self.change(source, right, wrong)
+            self.expect(finding)
+            self.change(source, wrong, right)
+
     def test_a_page_names_only_files_that_exist(self):
         self.write("docs/internals/life-of-a-packet.md", "first `bpf/gone.h`, then [there](gone.md)\n")
         self.expect("names `bpf/gone.h`")
