@@ -123,7 +123,7 @@ def _reading(place: str) -> Iterator[None]:
 
 def _option(spelling: str, declared: str | dict[str, Any], commands: dict[str, Any]) -> Option:
     with _reading(spelling):
-        keys = {"help": declared} if isinstance(declared, str) else dict(declared)
+        keys: dict[str, Any] = {"help": declared} if isinstance(declared, str) else dict(declared)
         if other := keys.pop("as_in", None):
             shared = commands.get(other, {}).get("options", {}).get(spelling)
             if shared is None or (isinstance(shared, dict) and "as_in" in shared):
@@ -167,7 +167,7 @@ def read(root: Path) -> Declarations:
                 if keys is not commands[words]:
                     raise DeclarationError("another file declares this command too")
                 options = [_option(spelling, each, commands) for spelling, each in keys.get("options", {}).items()]
-                found.commands.append(Command(words, name, **{**keys, "options": options}))
+                found.commands.append(replace(Command(words, name, **keys), options=options))
         with _reading(f"{name}.toml"):
             found.nouns += [Noun(words, **keys) for words, keys in files[name].pop("nouns", {}).items()]
             found.pages.append(Page(name, **files[name]))

@@ -8,6 +8,7 @@ from cli_declarations import FOLDER, Command, DeclarationError, Declarations, Op
 
 OVERVIEW, PAGES = "docs/reference/cli.md", "docs/reference/cli"
 GENERATED_PART = re.compile(r"(<!-- generated: (commands|options) -->\n\n).*?(<!-- end -->)", re.DOTALL)
+UNBROKEN = re.compile(r"\[[^]]*\]\(|`[^`]*`")  # Links and code stay on one line, where scripts/tidy checks them.
 LINE_COLUMNS = 126
 
 
@@ -16,9 +17,7 @@ def _paragraphs(*parts: str) -> str:
 
 
 def _option_list(options: list[Option]) -> str:
-    """Code and links stay on one line, where the check of links finds them."""
-    items = (re.sub(r"\[[^]]*\]\(|`[^`]*`", lambda found: found[0].replace(" ", "\0"), f"- `{option.spelling}`: {option.text}")
-             for option in options)
+    items = (UNBROKEN.sub(lambda found: found[0].replace(" ", "\0"), f"- `{option.spelling}`: {option.text}") for option in options)
     return "\n".join(textwrap.fill(item, LINE_COLUMNS, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False)
                      for item in items).replace("\0", " ")
 

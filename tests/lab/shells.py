@@ -14,7 +14,7 @@ PROMPT = "ready>"
 START = {"bash": ["bash", "--norc", "--noprofile", "-i"], "zsh": ["zsh", "-f", "-i"], "fish": ["fish", "--no-config", "-i"]}
 SETUP = {
     "bash": "PS1=ready'> '; source <(neuwerkctl completion bash)",
-    "zsh": "PS1=ready'> '; bindkey -e; autoload -U compinit; compinit -uD; source <(neuwerkctl completion zsh)",
+    "zsh": "PS1=ready'> '; bindkey -e; autoload -U compinit; compinit -u; source <(neuwerkctl completion zsh)",
     "fish": "function fish_prompt; echo -n ready'> '; end; fish_default_key_bindings; neuwerkctl completion fish | source",
 }
 # Prints its arguments as the shell has split them.
@@ -28,6 +28,7 @@ class Shell:
         self.name, self.screen = name, ""
         (home / "show").write_text(SHOW)
         (home / "show").chmod(0o755)
+        (home / ".local/share/fish/generated_completions").mkdir(parents=True, exist_ok=True)  # else fish reads all manual pages
         environment = {"PATH": f"{BINARIES.resolve()}:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": str(home), "TERM": "vt100", "LANG": "C.UTF-8",
                        "COLUMNS": "500", **variables}
         self._pid, self._terminal = pty.fork()
