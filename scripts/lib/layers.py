@@ -1,4 +1,6 @@
 """Reads LAYERS and finds the includes that break it."""
+import graphlib
+import os
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -76,7 +78,7 @@ def resolve(root: Path, including: Path, name: str) -> Path | None:
 
 
 def declaration_errors(modules: Mapping[str, Module]) -> Iterator[str]:
-    """A module uses only earlier ones, which rules out cycles."""
+    """A module uses only earlier ones, which rules out cycles between modules."""
     earlier: set[str] = set()
     for name, module in modules.items():
         for other in sorted(module.uses - earlier):
@@ -84,6 +86,21 @@ def declaration_errors(modules: Mapping[str, Module]) -> Iterator[str]:
         if len(module.public) > PUBLIC_HEADERS_LIMIT:
             yield f"module {name} has {len(module.public)} public headers; the limit is {PUBLIC_HEADERS_LIMIT}"
         earlier.add(name)
+
+
+def folder_cycles(modules: Mapping[str, Module]) -> Iterator[str]:
+    """A folder includes its subfolders, so modules without a cycle can still form one between the children of a folder."""
+    graphs: dict[str, dict[str, set[str]]] = {}
+    for name, module in modules.items():
+        for other in module.uses:
+            parent = os.path.commonpath([name, other])
+            user, used = ("/".join(each.split("/")[:parent.count("/") + 2]) for each in (name, other))
+            graphs.setdefault(parent, {}).setdefault(user, set()).add(used)
+    for graph in graphs.values():
+        try:
+            graphlib.TopologicalSorter({user: sorted(used) for user, used in graph.items()}).prepare()
+        except graphlib.CycleError as error:
+            yield f"a cycle between folders: {' uses '.join(reversed(error.args[1]))}"
 
 
 def include_error(path: Path, module: Module, header: Path, other: Module) -> str | None:
@@ -99,7 +116,7 @@ def include_error(path: Path, module: Module, header: Path, other: Module) -> st
 def violations(root: Path, texts: Mapping[Path, Sequence[str]]) -> Iterator[Finding]:
     """`texts` has the lines of every C and C++ file."""
     modules = read(root)
-    yield from ((FILE, 0, error) for error in declaration_errors(modules))
+    yield from ((FILE, 0, error) for error in (*declaration_errors(modules), *folder_cycles(modules)))
     for path, lines in texts.items():
         if path.parts[0] not in SOURCE_FOLDERS:
             continue

@@ -3,7 +3,7 @@
 //
 // Byte 0 says in parts of which size the rest arrives. Whole or in parts, the outcome must be the same; only
 // when a request is refused may differ: some faults show in a whole header, others with their byte.
-#include "api/handling/body.h"
+#include "base/json_body/json_body.h"
 #include "api/http/request_reader.h"
 #include "api/http/response_writer.h"
 #include "api/http/router.h"
@@ -26,7 +26,7 @@ Response read_fields(const Call &call)
 {
 	for (const char *key : {"limit", "since", "a"})
 		(void)call.query_values(key);
-	const auto body = Body::parse(call.request.body);
+	const auto body = json_body::Body::parse(call.request.body);
 	if (!body)
 		return error_response(body.error());
 	std::string seen;
@@ -38,7 +38,7 @@ Response read_fields(const Call &call)
 		(void)body->texts_or_none(key);
 		// What is given out as JSON must be JSON again.
 		if (const auto value = body->json_or_none(key); value && *value && (**value)[0] == '{')
-			if (!Body::parse(**value))
+			if (!json_body::Body::parse(**value))
 				std::abort();
 	}
 	return {.body = seen, .headers = {{"x-seen", seen}}};

@@ -97,6 +97,17 @@ class Tidy(unittest.TestCase):
         self.change("LAYERS", "module model ", "module model uses .; ")
         self.expect("LAYERS: module policy/model uses policy, which is not listed before it")
 
+    def test_folders_form_no_cycle_through_a_subfolder(self):
+        modules = "module a/inner\nmodule b uses a/inner\nmodule c uses b\nmodule a uses a/inner"
+        self.change("LAYERS", "module model ", modules + "\nmodule model ")
+        self.assertEqual(self.tidy()[0], 0)
+        self.change("LAYERS", "module a uses a/inner", "module a uses a/inner c")
+        self.expect("LAYERS: a cycle between folders: policy/b uses policy/a uses policy/c uses policy/b")
+
+    def test_a_folder_forms_no_cycle_with_its_subfolder(self):
+        self.change("LAYERS", "module model ", "module a/b/c\nmodule a uses a/b/c\nmodule a/b uses a\nmodule model ")
+        self.expect("LAYERS: a cycle between folders: policy/a uses policy/a/b uses policy/a")
+
     def test_a_misspelled_keyword_is_named(self):
         self.change("LAYERS", "module model ", "module model use hosts; ")
         self.expect("LAYERS: module policy/model: expected `uses` or `public`, but found `use`")

@@ -10,13 +10,10 @@ Routes all_routes(Services &services, Routes more)
 	Routes routes;
 	add_service_accounts_routes(routes, services);
 	add_keys_routes(routes, services);
-	add_sso_routes(routes, services);
 	add_policy_routes(routes, services);
 	add_policy_rule_routes(routes, services);
 	add_legacy_policy_routes(routes, services);
-	add_integrations_routes(routes, services);
 	add_settings_routes(routes, services);
-	add_threats_routes(routes, services);
 	add_node_settings_routes(routes, services);
 	add_secrets_routes(routes, services);
 	add_limits_routes(routes, services);

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "api/api.h"
-#include "api/integrations/integrations.h"
 
 namespace neuwerk::api {
 

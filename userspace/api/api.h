@@ -2,7 +2,7 @@
 //
 //   http/ connections, requests, which member answers     handling/ what every route works with
 //   members/ questions to all members of a cluster        certificates/ those of the HTTPS listener
-//   integrations/ routes about other systems              here: the other routes, and the description of all
+//   here: the other routes, and the description of all
 #pragma once
 
 #include "api/certificates/tls_material.h"

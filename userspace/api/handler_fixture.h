@@ -46,6 +46,23 @@ public:
 		FAIL("no such route: ", path);
 		return {};
 	}
+	// Does the same with an Idempotency-Key.
+	Response ask(Method method, std::string_view path, std::string_view body, std::string key = "k1",
+		     std::vector<std::string> parameters = {})
+	{
+		for (const Route &route : routes)
+			if (route.method == method && route.path == path) {
+				const Request request{method,
+						      std::string(path),
+						      "",
+						      {{"Idempotency-Key", std::move(key)}},
+						      std::string(body),
+						      peer};
+				return route.handle(Call{request, subject, std::move(parameters)});
+			}
+		FAIL("no such route: ", path);
+		return {};
+	}
 
 	std::int64_t now_ms = 1'800'000'000'000;
 	state::TemporaryStore store{state::Options{.now_ms = [this] { return now_ms; }}};

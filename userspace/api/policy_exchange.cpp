@@ -2,7 +2,7 @@
 #include "api/policy_exchange.h"
 
 #include "api/handling/handling.h"
-#include "api/integrations/integration_record.h"
+#include "api/handling/stored_integrations.h"
 #include "api/remembered_answers.h"
 #include "base/address.h"
 #include "base/printable.h"

@@ -4,6 +4,7 @@
 #include "api/handling/handling.h"
 #include "base/error_cause.h"
 #include "base/text.h"
+#include "store/records/damaged.h"
 #include "store/records/records.h"
 #include "store/state/session.h"
 
@@ -127,7 +128,7 @@ Answers::Known Answers::known_of(const Name &name, const state::Record &record) 
 							  "cannot be opened: ",
 							  opened.error().what));
 	} catch (const std::exception &error) {
-		known.answer = error_response(damaged(record.key, error.what()));
+		known.answer = error_response(records::damaged(record.key, error.what()));
 	}
 	return known;
 }

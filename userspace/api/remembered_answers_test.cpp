@@ -25,22 +25,6 @@ void add_all(Routes &routes, Services &services)
 struct Bench : HandlerFixture {
 	Bench() : HandlerFixture(add_all) {}
 
-	Response ask(Method method, std::string_view path, std::string_view body, std::string key = "k1",
-		     std::vector<std::string> parameters = {})
-	{
-		for (const Route &route : routes)
-			if (route.method == method && route.path == path) {
-				const Request request{method,
-						      std::string(path),
-						      "",
-						      {{"Idempotency-Key", std::move(key)}},
-						      std::string(body),
-						      peer};
-				return route.handle(Call{request, subject, std::move(parameters)});
-			}
-		FAIL("no such route: ", path);
-		return {};
-	}
 	Response create(std::string_view body = anna, std::string key = "k1")
 	{
 		return ask(Method::post, accounts, body, std::move(key));
@@ -90,22 +74,6 @@ TEST_CASE_FIXTURE(Bench, "a key belongs to one request of one caller")
 	CHECK(outcome_of(create(anna, "")) == "400 Idempotency-Key: 0 bytes, 1 to 255 are allowed");
 	CHECK(outcome_of(create(anna, std::string(256, 'k'))) ==
 	      "400 Idempotency-Key: 256 bytes, 1 to 255 are allowed");
-}
-
-TEST_CASE_FIXTURE(Bench, "what was refused did nothing and is judged anew")
-{
-	constexpr std::string_view all = "/api/v1/integrations", one = "/api/v1/integrations/{name}";
-	constexpr std::string_view prod =
-		R"({"name":"prod","kind":"kubernetes","api_server_url":"https://10.0.0.10:6443",)"
-		R"("ca_cert_pem":"-----BEGIN CERTIFICATE-----\nx\n-----END CERTIFICATE-----\n",)"
-		R"("service_account_token":"secret"})";
-	REQUIRE(ask(Method::post, all, prod, "k1").status == 200);
-	CHECK(outcome_of(ask(Method::post, all, prod, "k2")) == "409 integration already exists");
-	CHECK(ask(Method::post, all, prod, "k1").status == 200);
-	REQUIRE(ask(Method::erase, one, "", "k3", {"prod"}).status == 204);
-	CHECK(ask(Method::erase, one, "", "k3", {"prod"}).status == 204); // although it is gone
-	CHECK(outcome_of(ask(Method::erase, one, "", "k4", {"prod"})) == "404 integration not found");
-	CHECK(ask(Method::post, all, prod, "k2").status == 200);
 }
 
 TEST_CASE_FIXTURE(Bench, "a repeated removal is answered as the first, although nothing is there any more")

@@ -2,9 +2,9 @@
 #include "api/handling/diagnostics_query.h"
 
 #include "api/all_routes.h"
-#include "api/integrations/integration_record.h"
-#include "api/integrations/sso_provider.h"
-#include "api/integrations/threat_silence.h"
+#include "store/records/integration_record.h"
+#include "store/records/sso_record.h"
+#include "store/records/threat_silence.h"
 #include "store/identity/login_limiter.h"
 #include "policy/policy.h"
 
@@ -50,9 +50,10 @@ std::string limits(std::size_t policy_body_bytes)
 		{"tokens", identity::token_limit_count, "count", "tokens of service accounts"},
 		{"login_failures", identity::LoginLimiter::failure_limit_count, "count",
 		 "failed logins with one token from one address in 60 s"},
-		{"integrations", integration_limit_count, "count", "Kubernetes integrations"},
-		{"sso_providers", sso_provider_limit_count, "count", "SSO providers"},
-		{"threat_silences", silences_limit_bytes, "bytes", "total size of all threat silences"},
+		{"integrations", records::integration_limit_count, "count", "Kubernetes integrations"},
+		{"sso_providers", records::sso_provider_limit_count, "count", "SSO providers"},
+		{"threat_silences", records::silences_limit_bytes, "bytes",
+		 "total size of all threat silences"},
 	};
 	json::array rows;
 	for (const Limit &limit : all)

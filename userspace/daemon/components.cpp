@@ -14,6 +14,7 @@
 #include "features/fleet_reports/fleet_reports.h"
 #include "features/dns/dns.h"
 #include "features/expiry/expiry.h"
+#include "features/explain/explainer.h"
 #include "features/feeds/feeds.h"
 #include "features/changes/changes.h"
 #include "features/history/history.h"
@@ -57,6 +58,7 @@ using AllComponents = Needs<
 	BackupComponent,
 	Dns,
 	Status,
+	Explainer,
 	Logs,
 	History,
 	Changes,

@@ -42,9 +42,4 @@ Result<> Document::change(state::Session &session, const Change &change)
 	return rewrite(session, key_, change);
 }
 
-Error damaged(std::string_view key, std::string_view why)
-{
-	return {ErrorKind::corrupt, text("record ", key, ": damaged: ", why)};
-}
-
 } // namespace neuwerk::api

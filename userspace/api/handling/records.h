@@ -31,7 +31,4 @@ private:
 	std::mutex turn_; // serialises this node's writers, which avoids conflicts between them
 };
 
-// Returns the error "record settings/x: damaged: <why>" for a record with an unexpected format.
-[[nodiscard]] Error damaged(std::string_view key, std::string_view why);
-
 } // namespace neuwerk::api

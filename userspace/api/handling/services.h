@@ -14,7 +14,6 @@
 namespace neuwerk::api {
 
 class Peers;
-struct ThreatQuery;
 
 // All of it outlives the server.
 struct Services {
@@ -30,11 +29,6 @@ struct Services {
 	Cluster *cluster = nullptr; // nullptr: standalone
 	// Returns true if an event has revoked the token or disabled its user.
 	std::function<bool(const identity::Subject &)> is_revoked = {};
-	// Both return JSON: this node's findings as an array, and the status of the threat feeds that exist.
-	std::function<std::string(const ThreatQuery &)> threat_findings = [](const ThreatQuery &) {
-		return "[]";
-	};
-	std::function<std::string()> threat_feeds = [] { return R"({"snapshot_version":0,"feeds":[]})"; };
 	// Each active cluster mode adds its nodes in Component::add_routes().
 	std::vector<std::shared_ptr<Peers>> peers = {};
 	// Names the data planes that lack the current revision or its confirmation.

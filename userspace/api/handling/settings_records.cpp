@@ -1,8 +1,9 @@
 // Encodes and decodes the settings that are single records.
 #include "api/handling/settings_records.h"
 
-#include "api/handling/body.h"
+#include "base/json_body/json_body.h"
 #include "api/handling/records.h"
+#include "store/records/damaged.h"
 #include "store/records/records.h"
 
 #include <boost/json.hpp>
@@ -20,7 +21,7 @@ Result<PerformanceMode> read_performance_mode(const state::Store &store)
 		return PerformanceMode{};
 	const std::string &value = (*record)->value;
 	if (value != "0" && value != "1")
-		return tl::unexpected(damaged(records::key::performance_mode, "neither 0 nor 1"));
+		return tl::unexpected(records::damaged(records::key::performance_mode, "neither 0 nor 1"));
 	return PerformanceMode{.is_enabled = value == "1", .is_set = true};
 }
 
@@ -28,11 +29,11 @@ Result<Choice> choice_of(const records::NodeSetting &setting, std::string_view r
 {
 	Choice choice;
 	std::int64_t until_ms = 0;
-	Fields fields(record);
+	json_body::Fields fields(record);
 	fields.required(setting.field, choice.word, setting.choices);
 	fields.optional("until_ms", until_ms);
 	if (const auto read = fields.result(); !read)
-		return tl::unexpected(damaged(setting.key, read.error().what));
+		return tl::unexpected(records::damaged(setting.key, read.error().what));
 	if (until_ms != 0)
 		choice.until_ms = until_ms;
 	return choice;
@@ -48,11 +49,11 @@ std::string record_of(const records::NodeSetting &setting, const Choice &choice)
 Result<ThreatIntel> threat_intel_of(std::string_view record)
 {
 	ThreatIntel settings{.is_set = true};
-	Fields fields(record);
+	json_body::Fields fields(record);
 	fields.required("enabled", settings.is_enabled);
 	fields.required("alert_threshold", settings.alert_threshold, {"low", "medium", "high", "critical"});
 	if (const auto read = fields.result(); !read)
-		return tl::unexpected(damaged(records::key::threat_intel, read.error().what));
+		return tl::unexpected(records::damaged(records::key::threat_intel, read.error().what));
 	return settings;
 }
 

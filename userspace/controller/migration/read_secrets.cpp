@@ -1,8 +1,8 @@
 // Integrations and SSO providers: records with a secret, which is sealed anew.
 #include "controller/migration/plan.h"
 
-#include "api/integrations/integration_record.h"
-#include "api/integrations/sso_provider.h"
+#include "store/records/integration_record.h"
+#include "store/records/sso_record.h"
 #include "base/text.h"
 #include "base/timestamps.h"
 #include "cluster/pki/pki.h"
@@ -22,7 +22,7 @@ Result<> read_integrations(Reading &reading)
 		if (!token)
 			return tl::unexpected(token.error());
 		file.content["token_envelope"] = crypto::seal(reading.sealing, *token);
-		auto integration = api::integration_of(file.path, json::serialize(file.content));
+		auto integration = records::integration_of(file.path, json::serialize(file.content));
 		if (!integration)
 			return damaged(file.path, integration.error().what);
 		const auto created_ms = parse_time_ms(integration->created_at);
@@ -30,10 +30,10 @@ Result<> read_integrations(Reading &reading)
 			return damaged(file.path,
 				       text("created_at: ", integration->created_at, " is no time"));
 		integration->created_ms = *created_ms;
+		reading.plan.items.push_back({records::integration_key(integration->id),
+					      records::record_of(*integration), file.path});
 		reading.plan.items.push_back(
-			{api::integration_key(integration->id), api::record_of(*integration), file.path});
-		reading.plan.items.push_back(
-			{api::integration_name_key(integration->name), integration->id, file.path});
+			{records::integration_name_key(integration->name), integration->id, file.path});
 	}
 	reading.plan.report.integrations_seeded = files->size();
 	return {};
@@ -50,11 +50,11 @@ Result<> read_sso_providers(Reading &reading)
 		if (!secret)
 			return tl::unexpected(secret.error());
 		file.content["client_secret_envelope"] = crypto::seal(reading.sealing, *secret);
-		const auto provider = api::sso_provider_of(file.path, json::serialize(file.content));
+		const auto provider = records::sso_provider_of(file.path, json::serialize(file.content));
 		if (!provider)
 			return damaged(file.path, provider.error().what);
 		reading.plan.items.push_back(
-			{api::sso_provider_key(provider->id), api::record_of(*provider), file.path});
+			{records::sso_provider_key(provider->id), records::record_of(*provider), file.path});
 	}
 	reading.plan.report.sso_providers_seeded = files->size();
 	return {};

@@ -2,7 +2,7 @@
 #include "controller/migration/plan.h"
 
 #include "api/handling/settings_records.h"
-#include "api/integrations/threat_silence.h"
+#include "store/records/threat_silence.h"
 #include "base/text.h"
 #include "store/records/records.h"
 
@@ -76,9 +76,9 @@ Result<> read_silences(Reading &reading)
 	std::optional<std::string> list;
 	for (const json::value &item : items->get_array()) {
 		const std::string entry = json::serialize(item);
-		if (const auto silence = api::read_silence(entry); !silence)
+		if (const auto silence = records::read_silence(entry); !silence)
 			return damaged((*file)->path, text(silence.error().what, ": ", entry));
-		auto longer = api::append_silence(list, entry);
+		auto longer = records::append_silence(list, entry);
 		if (!longer)
 			return damaged((*file)->path, longer.error().what);
 		list = std::move(*longer);

@@ -11,6 +11,7 @@
 #include "controller/modes/distribution/distribution_routes.h"
 #include "controller/modes/leaderless/leaderless_node.h"
 #include "features/changes/changes.h"
+#include "features/explain/explainer.h"
 #include "features/users/users.h"
 #include "features/sessions/sessions.h"
 #include "features/status/status.h"
@@ -44,10 +45,11 @@ api::ServerOptions options_for(const Endpoint &bind, const api::TlsMaterial &tls
 
 ApiListeners::ApiListeners(Context &context, PolicyComponent &policy, ClusterNode &cluster,
 			   DistributionNode &distribution, FabricNode &fabric, LeaderlessNode &leaderless,
-			   Sessions &sessions, Status &status, Users &users, Changes &changes)
+			   Sessions &sessions, Status &status, Explainer &explainer, Users &users,
+			   Changes &changes)
     : context_(context), config_(context.config), policy_(policy), cluster_(cluster),
       distribution_(distribution), fabric_(fabric), leaderless_(leaderless), sessions_(sessions),
-      status_(status), users_(users), changes_(changes)
+      status_(status), explainer_(explainer), users_(users), changes_(changes)
 {
 	policy.on_reload([this] {
 		if (const auto reloaded = https_.server ? https_.server->reload_certificate() : Result<>();
@@ -193,10 +195,10 @@ Result<> ApiListeners::open(Listener &listener, api::ServerOptions options, cons
 	options.passes_requests = config_.passes_requests;
 	options.limits.policy_body_bytes = std::size_t{config_.policy_body_max_mib} << 20;
 	options.routing = fabric_.routing();
-	api::Services &services = listener.services.emplace(api::Services{
-		cluster_.store(), cluster_.identity(), status_.policy_queries(), policy_.policies(),
-		cluster_.sealing(), context_.now_ms, config_.http.tls_directory, external_url,
-		options.limits.policy_body_bytes, cluster_.cluster()});
+	api::Services &services = listener.services.emplace(
+		api::Services{cluster_.store(), cluster_.identity(), explainer_, policy_.policies(),
+			      cluster_.sealing(), context_.now_ms, config_.http.tls_directory, external_url,
+			      options.limits.policy_body_bytes, cluster_.cluster()});
 	api::Routes routes;
 	context_.registry.each(&Component::add_routes, routes, services);
 	routes = api::all_routes(services, std::move(routes));

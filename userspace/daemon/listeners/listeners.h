@@ -10,6 +10,7 @@ class DistributionNode;
 class FabricNode;
 class LeaderlessNode;
 class Changes;
+class Explainer;
 class Users;
 class Sessions;
 class Status;
@@ -18,10 +19,11 @@ class Status;
 class ApiListeners final : public Component {
 public:
 	using Dependencies = Needs<PolicyComponent, ClusterNode, DistributionNode, FabricNode, LeaderlessNode,
-				   Sessions, Status, Users, Changes>;
+				   Sessions, Status, Explainer, Users, Changes>;
 	ApiListeners(Context &context, PolicyComponent &policy, ClusterNode &cluster,
 		     DistributionNode &distribution, FabricNode &fabric, LeaderlessNode &leaderless,
-		     Sessions &sessions, Status &status, Users &users, Changes &changes);
+		     Sessions &sessions, Status &status, Explainer &explainer, Users &users,
+		     Changes &changes);
 
 	Result<> start(Phase phase) override;
 	void stop() override;
@@ -52,6 +54,7 @@ private:
 	LeaderlessNode &leaderless_;
 	Sessions &sessions_;
 	Status &status_;
+	Explainer &explainer_;
 	Users &users_;
 	Changes &changes_;
 	Instant metrics_due_{};

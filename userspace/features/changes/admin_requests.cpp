@@ -31,9 +31,10 @@ AdminRequest describe_request(bool is_login, std::string_view summary, const api
 {
 	AdminRequest described{is_login,
 			       response.status < 400 && !subject.sub.empty(),
-			       request,
 			       subject,
+			       request.peer,
 			       logged_method_names.at(static_cast<std::size_t>(request.method)),
+			       request.path,
 			       summary,
 			       response.status};
 	if (is_login && !described.is_success) {

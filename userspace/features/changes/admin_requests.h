@@ -2,19 +2,11 @@
 #pragma once
 
 #include "api/http/server.h"
+#include "telemetry/events/admin_events.h"
 
 namespace neuwerk::daemon {
 
-// It is also an event of the feed.
-struct AdminRequest {
-	bool is_login, is_success;
-	const api::Request &request;
-	const identity::Subject &subject; // empty for a refused login
-	std::string_view method, summary;
-	int status;
-	std::vector<std::pair<std::string, std::string>> object = {}; // what the path does not name
-	std::string reason = {};                                      // of a refused single sign-on
-};
+using telemetry::AdminRequest;
 
 // Wraps the handlers, so a change is reported by the node that makes it, even if its client has disconnected.
 void watch_admin_requests(api::Routes &routes, api::ServerOptions &options,

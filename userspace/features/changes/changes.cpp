@@ -54,26 +54,26 @@ void Changes::record(const AdminRequest &ended)
 {
 	using Kind = ChangeTable::Kind;
 	context_.events.publish([&] { return ended; });
-	if (ended.request.path.starts_with("/api/v1/caches/")) // These hold the data of applications.
+	if (ended.path.starts_with("/api/v1/caches/")) // These hold the data of applications.
 		return;
 	const Kind kind = !ended.is_success ? Kind::refusal : ended.is_login ? Kind::login : Kind::change;
 	const std::string sub = short_text(ended.subject.sub),
 			  author = short_text(users_.name_of(ended.subject.sub)),
-			  request = short_text(text(ended.method, ' ', ended.request.path));
+			  request = short_text(text(ended.method, ' ', ended.path));
 	std::string detail = ended.reason;
 	for (const auto &[key, value] : ended.object)
 		detail += text(detail.empty() ? "" : ", ", key, ' ', short_text(value));
 	if (kind == Kind::login)
-		users_.on_login(ended.subject, ended.request.peer);
+		users_.on_login(ended.subject, std::string(ended.peer));
 	if (kind == Kind::change)
 		log::info(text("change by ", author, author == sub ? "" : text(" (", sub, ')'), " from ",
-			       ended.request.peer, ": ", request, detail.empty() ? "" : ": ", detail));
+			       ended.peer, ": ", request, detail.empty() ? "" : ": ", detail));
 	report(table_->add(
 		kind, context_.now_ms(),
 		{{"node", own_node_name(context_.config)},
 		 {"author", author},
 		 {"sub", sub},
-		 {"peer", ended.request.peer},
+		 {"peer", ended.peer},
 		 {"action", ended.is_login ? "Log in" : ended.summary.substr(0, ended.summary.find(';'))},
 		 {"request", request},
 		 {"detail", detail},

@@ -167,7 +167,7 @@ void HistoryRecorder::on_batch(const v1::EventBatch &batch)
 void HistoryRecorder::on_denial_round(std::uint64_t overflow_packets)
 {
 	const dataplane::EventClock clock;
-	const logs::DenialMerger::Merged merged = denials_.end_round(overflow_packets);
+	const telemetry::DenialMerger::Merged merged = denials_.end_round(overflow_packets);
 	for (const nw_event &sample : merged.samples)
 		aggregator_.add(
 			denial_of(named(dataplane::event_of({sample}, {}), clock.unix_ms_of(sample))));

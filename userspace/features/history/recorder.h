@@ -4,7 +4,7 @@
 #include "features/history/answered_names.h"
 #include "features/history/connections.h"
 #include "features/history/flow_budget.h"
-#include "features/logs/records/denial_merger.h"
+#include "telemetry/traffic/denial_merger.h"
 #include "features/status/status.h"
 #include "telemetry/events/traffic_events.h"
 
@@ -41,7 +41,7 @@ private:
 	ConnectionHistory connections_;
 	std::mutex budget_mutex_;
 	FlowBudget budget_;
-	logs::DenialMerger denials_;
+	telemetry::DenialMerger denials_;
 	Instant scan_due_;
 	std::mutex answers_mutex_; // for the next three members
 	// Many names share an address, so a connection gets the one that its own client asked for.

@@ -1,11 +1,12 @@
 // Starts and stops watchers as the policy changes, and reports their state.
 #include "features/kubernetes/kubernetes.h"
 
-#include "api/integrations/integration_record.h"
+#include "api/handling/stored_integrations.h"
 #include "base/printable.h"
 #include "base/timestamps.h"
 #include "controller/component/metrics_page.h"
 #include "controller/config/section.h"
+#include "features/kubernetes/routes_integrations.h"
 #include "store/records/records.h"
 
 #include <boost/json.hpp>
@@ -190,8 +191,9 @@ std::string Kubernetes::status_json() const
 	return json::serialize(all);
 }
 
-void Kubernetes::add_routes(api::Routes &routes, api::Services &)
+void Kubernetes::add_routes(api::Routes &routes, api::Services &services)
 {
+	api::add_integrations_routes(routes, services);
 	routes.push_back(
 		{.method = api::Method::get,
 		 .path = "/api/v1/kubernetes/watches",

@@ -1,7 +1,7 @@
 // Lists again after every error, because the server may have been restarted or restored meanwhile.
 #include "features/kubernetes/watcher.h"
 
-#include "api/integrations/integration_record.h"
+#include "store/records/integration_record.h"
 #include "base/log.h"
 #include "base/printable.h"
 #include "base/spelling.h"
@@ -156,7 +156,7 @@ Result<> Watcher::follow(const std::stop_token &stop, Duration &retry)
 	if (!credentials)
 		return tl::unexpected(credentials.error());
 	std::unique_lock lock(mutex_);
-	status_.token_expires_s = api::expiry_of_token(credentials->token);
+	status_.token_expires_s = records::expiry_of_token(credentials->token);
 	lock.unlock();
 	ObjectTable table;
 	std::string next_page;

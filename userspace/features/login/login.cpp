@@ -2,6 +2,7 @@
 #include "features/login/login.h"
 
 #include "controller/modes/raft/cluster_node.h"
+#include "features/login/sso/sso_provider.h"
 #include "features/sessions/sessions.h"
 
 namespace neuwerk::daemon {
@@ -23,6 +24,7 @@ Result<> Login::start(Phase phase)
 
 void Login::add_routes(api::Routes &routes, api::Services &services)
 {
+	api::add_sso_routes(routes, services);
 	links_.add_routes(routes, services);
 	sso_.add_routes(routes, services);
 }

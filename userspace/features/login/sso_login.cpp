@@ -139,7 +139,7 @@ sso::Outcome<api::SsoEndpoints> SsoLogin::endpoints_of(const api::SsoProvider &p
 	if (!endpoints)
 		return refuse(400, "provider_config_invalid", endpoints.error().what);
 	lock.lock();
-	if (discoveries_.size() < api::sso_provider_limit_count)
+	if (discoveries_.size() < records::sso_provider_limit_count)
 		discoveries_[key] = {*endpoints, now + discovery_lifetime};
 	return *endpoints;
 }

@@ -5,12 +5,12 @@
 #include "base/log.h"
 #include "controller/config/proxy_socket.h"
 #include "features/dns/dns.h"
-#include "features/changes/admin_requests.h"
 #include "features/logs/port_indexes.h"
 #include "features/logs/logs_config.h"
 #include "features/logs/records/json_line.h"
 #include "features/logs/records/traffic_log.h"
 #include "features/status/status.h"
+#include "telemetry/events/admin_events.h"
 #include "telemetry/events/dns_events.h"
 #include "telemetry/events/traffic_events.h"
 
@@ -80,15 +80,15 @@ void log_request(logs::Router &router, const telemetry::ProxiedRequest &ended)
 	router.publish(topic::requests, line.finish());
 }
 
-void log_admin_request(logs::Router &router, const AdminRequest &ended)
+void log_admin_request(logs::Router &router, const telemetry::AdminRequest &ended)
 {
 	logs::JsonLine line(ended.is_login ? "login" : "admin_request",
 			    ended.is_success ? Severity::notice : Severity::warning, unix_ms(), router.node);
 	line.add("actor", ended.subject.sub);
 	line.add("service_account", ended.subject.service_account.value_or(""));
-	line.add("peer", ended.request.peer);
+	line.add("peer", ended.peer);
 	line.add("method", ended.method);
-	line.add("path", ended.request.path);
+	line.add("path", ended.path);
 	line.add("status", static_cast<std::uint64_t>(ended.status));
 	line.add("result", ended.is_success ? "success" : "failure");
 	for (const auto &[key, value] : ended.object)
@@ -182,7 +182,7 @@ void Logs::subscribe()
 		subscriptions_.push_back(events.subscribe<telemetry::ProxiedRequest>(
 			"logs", [this](const auto &ended) { log_request(*router_, ended); }));
 	if (router_->wants(topic::admin))
-		subscriptions_.push_back(events.subscribe<AdminRequest>(
+		subscriptions_.push_back(events.subscribe<telemetry::AdminRequest>(
 			"logs", [this](const auto &ended) { log_admin_request(*router_, ended); }));
 	if (needs_backlog())
 		subscriptions_.push_back(

@@ -7,6 +7,7 @@
 #include "api/route_fixture.h"
 #include "features/status/fake_reports.h"
 #include "base/text.h"
+#include "features/threats/fake_threats.h"
 #include "store/records/records.h"
 
 #include <chrono>
@@ -201,9 +202,9 @@ TEST_CASE("members that are not active yet are not asked")
 
 TEST_CASE("members are queried for threat findings only while the feature is on")
 {
-	Leader leader(add_threats_routes);
+	Leader leader(add_routes_without_threats);
 	leader.bench->put_record(records::key::threat_intel, R"({"enabled":true,"alert_threshold":"high"})");
-	RouteFixture plain(add_threats_routes);
+	RouteFixture plain(add_routes_without_threats);
 	plain.put_record(records::key::threat_intel, R"({"enabled":true,"alert_threshold":"high"})");
 	const std::string local = plain.get("/api/v1/threats/findings/local").body;
 	leader.answer(node_b, {.body = local});

@@ -5,7 +5,7 @@
 
 #include "base/temporary_directory.h"
 #include "base/text.h"
-#include "features/status/policy_queries.h"
+#include "features/explain/policy_queries.h"
 #include "controller/policy/policy_controller_fixture.h"
 #include "controller/diagnosis/event_streams.h"
 #include "controller/host/fake_routes.h"

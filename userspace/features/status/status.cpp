@@ -66,7 +66,7 @@ Status::Status(Context &context, PolicyComponent &policy, ClusterNode &cluster, 
 	       [this] { return support_archive(context_, cluster_, observer_->finding_count().value_or(0)); },
 	       &dns, [&context] { return data_port_lease_expiry_s(context.config); },
 	       [&sets](const Address &client) { return sets.selectors().workload_of(client); }}),
-      queries_(monitor_, context.clock, &dns, &sets), traffic_(context, monitor_, dns)
+      traffic_(context, monitor_, dns)
 {
 	subscribe();
 }

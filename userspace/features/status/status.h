@@ -5,7 +5,6 @@
 #include "controller/diagnosis/tally.h"
 #include "features/status/finding_collector.h"
 #include "features/status/node_reports.h"
-#include "features/status/policy_queries.h"
 #include "features/status/traffic_routes.h"
 
 namespace neuwerk::daemon {
@@ -48,10 +47,6 @@ public:
 	{
 		return tally_;
 	}
-	[[nodiscard]] api::PolicyQueries &policy_queries()
-	{
-		return queries_;
-	}
 	[[nodiscard]] TrafficRecorder &traffic()
 	{
 		return traffic_;
@@ -91,7 +86,6 @@ private:
 	std::unique_ptr<PollerWithProxy> with_proxy_;
 	NodeMonitor monitor_;
 	NodeReports reports_;
-	NodePolicyQueries queries_;
 	TrafficRecorder traffic_;
 	std::optional<FindingCollector> collector_;
 	std::vector<std::unique_ptr<PollerClient>> backlog_readers_;

@@ -1,7 +1,7 @@
 // Holds the threat findings of one node, and filters findings for a response.
 #pragma once
 
-#include "api/integrations/threat_query.h"
+#include "features/threats/threat_query.h"
 #include "base/result.h"
 
 #include <boost/json/array.hpp>

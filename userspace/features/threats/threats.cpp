@@ -258,7 +258,7 @@ json::array Threats::findings(const api::ThreatQuery &query) const
 	return threats::select(all, query);
 }
 
-std::string Threats::feed_status() const
+json::object Threats::feed_status() const
 {
 	const auto enforced = sets_.feeds();
 	json::object whole{{"snapshot_version", version_of(*enforced)}, {"feeds", json::array()}};
@@ -283,15 +283,12 @@ std::string Threats::feed_status() const
 	}
 	if (updated_ms != 0)
 		whole["snapshot_generated_at"] = updated_ms / 1000;
-	return json::serialize(whole);
+	return whole;
 }
 
-void Threats::add_routes(api::Routes &, api::Services &services)
+void Threats::add_routes(api::Routes &routes, api::Services &services)
 {
-	services.threat_findings = [this](const api::ThreatQuery &query) {
-		return json::serialize(findings(query));
-	};
-	services.threat_feeds = [this] { return feed_status(); };
+	api::add_threats_routes(routes, services, *this);
 }
 
 // Every family has a sample, so that it exists without feeds too.

@@ -7,6 +7,7 @@
 #include "base/loop_thread.h"
 #include "features/feeds/feeds.h"
 #include "features/threats/finding_table.h"
+#include "features/threats/routes_threats.h"
 #include "telemetry/events/event_feed.h"
 #include "dataplane/events/traffic_event.h"
 
@@ -14,7 +15,7 @@ namespace neuwerk::daemon {
 
 class Status;
 
-class Threats final : public Component {
+class Threats final : public Component, public api::ThreatSource {
 public:
 	using Dependencies = Needs<ClusterNode, NamedSets, Feeds, Status>;
 	static constexpr Duration tick_period = std::chrono::milliseconds(250),
@@ -30,8 +31,8 @@ public:
 	void add_routes(api::Routes &routes, api::Services &services) override;
 	void add_metrics(MetricsPage &page) const override;
 
-	// Returns this node's findings. Safe from every thread.
-	[[nodiscard]] boost::json::array findings(const api::ThreatQuery &query) const;
+	[[nodiscard]] boost::json::array findings(const api::ThreatQuery &query) const override;
+	[[nodiscard]] boost::json::object feed_status() const override;
 
 private:
 	struct Contact {
@@ -53,7 +54,6 @@ private:
 	void tick();
 	void save();
 	[[nodiscard]] std::string path() const;
-	[[nodiscard]] std::string feed_status() const;
 
 	Context &context_;
 	ClusterNode &cluster_;

@@ -2,7 +2,7 @@
 #include "features/users/users.h"
 
 #include "api/handling/handling.h"
-#include "api/integrations/sso_provider.h"
+#include "store/records/sso_record.h"
 #include "base/json_fields.h"
 #include "base/printable.h"
 #include "controller/modes/fabric/fabric_node.h"
@@ -70,16 +70,16 @@ void Users::on_login(const identity::Subject &subject, const std::string &peer)
 	if (json_fields::Reader(records_->get(cluster_.store(), key), key).number("expires") > now_s)
 		return;
 	save(key,
-	     json::serialize(json::object{
-		     {"sub", subject.sub},
-		     {"role", subject.is_admin() ? "admin" : "readonly"},
-		     {"method", subject.has_role(session_role) ? subject.sub.substr(0, subject.sub.find(':'))
-							       : "token"},
-		     {"peer", peer},
-		     {"issued", subject.issued_s},
-		     {"started", now_s},
-		     {"expires",
-		      std::min(subject.expires_s.value_or(INT64_MAX), now_s + api::sso_session_ttl_max_s)}}));
+	     json::serialize(json::object{{"sub", subject.sub},
+					  {"role", subject.is_admin() ? "admin" : "readonly"},
+					  {"method", subject.has_role(session_role)
+							     ? subject.sub.substr(0, subject.sub.find(':'))
+							     : "token"},
+					  {"peer", peer},
+					  {"issued", subject.issued_s},
+					  {"started", now_s},
+					  {"expires", std::min(subject.expires_s.value_or(INT64_MAX),
+							       now_s + records::sso_session_ttl_max_s)}}));
 	records_->flush(cluster_.store(), context_.now_ms());
 }
 
@@ -145,7 +145,7 @@ api::Response Users::end_session(const state::Store &store, const api::Call &cal
 			     .actor = call.subject.sub,
 			     .peer = call.request.peer};
 	if (fields.text("method") != "token")
-		request.ttl_s = api::sso_session_ttl_max_s + token_skew_s;
+		request.ttl_s = records::sso_session_ttl_max_s + token_skew_s;
 	return with_warnings({.status = 204}, fabric_.events().emit(std::move(request)));
 }
 

@@ -1,7 +1,7 @@
 // Accepts the spellings of claims that common providers use.
 #include "features/login/sso/claims.h"
 
-#include "api/integrations/sso_endpoints.h"
+#include "features/login/sso/sso_endpoints.h"
 #include "base/text.h"
 #include "features/login/sso/form.h"
 

@@ -39,8 +39,8 @@ std::vector<std::string_view> auth_methods_of(const CodeFlow &flow)
 	if (flow.provider.token_auth_method != "auto")
 		return {flow.provider.token_auth_method};
 	if (flow.endpoints.lists_secret_post)
-		return {api::client_secret_post, api::client_secret_basic};
-	return {api::client_secret_basic, api::client_secret_post};
+		return {records::client_secret_post, records::client_secret_basic};
+	return {records::client_secret_basic, records::client_secret_post};
 }
 
 api::OutboundRequest token_request(const CodeFlow &flow, const Grant &grant, std::string_view auth_method)
@@ -52,7 +52,7 @@ api::OutboundRequest token_request(const CodeFlow &flow, const Grant &grant, std
 	if (flow.provider.pkce_required)
 		form.emplace_back("code_verifier", flow.login.pkce_verifier);
 	const std::string secret(trimmed(grant.client_secret));
-	if (auth_method == api::client_secret_basic) // RFC 6749, section 2.3.1, encodes both parts.
+	if (auth_method == records::client_secret_basic) // RFC 6749, section 2.3.1, encodes both parts.
 		request.headers.push_back("Authorization: Basic " +
 					  crypto::to_base64(percent_encoded(client_id_of(flow)) + ':' +
 							    percent_encoded(secret)));

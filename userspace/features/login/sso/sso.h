@@ -1,7 +1,7 @@
 // Runs the OAuth 2.0 authorization code flow against an OpenID Connect provider or GitHub.
 #pragma once
 
-#include "api/integrations/sso_endpoints.h"
+#include "features/login/sso/sso_endpoints.h"
 #include "features/login/sso/pending_logins.h"
 
 namespace neuwerk::sso {

@@ -118,7 +118,7 @@ void TrafficLog::on_batch(const v1::EventBatch &batch)
 void TrafficLog::end_denial_round(std::uint64_t overflow_packets)
 {
 	const dataplane::EventClock clock;
-	const DenialMerger::Merged merged = denials.end_round(overflow_packets);
+	const telemetry::DenialMerger::Merged merged = denials.end_round(overflow_packets);
 	const auto publish = [this](JsonLine line, std::uint64_t packets) {
 		line.add("packets", packets);
 		router_.publish(topic::denials, line.finish());

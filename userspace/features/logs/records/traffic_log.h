@@ -2,7 +2,7 @@
 #pragma once
 
 #include "dataplane/events/events.h"
-#include "features/logs/records/denial_merger.h"
+#include "telemetry/traffic/denial_merger.h"
 #include "features/logs/records/flow_meter.h"
 #include "features/logs/records/router.h"
 
@@ -21,7 +21,7 @@ public:
 	void end_denial_round(std::uint64_t overflow_packets);
 	void on_open_flow(const v1::Flow &flow, std::chrono::milliseconds active_timeout);
 
-	DenialMerger denials;
+	telemetry::DenialMerger denials;
 	FlowMeter meter;
 	// Returns the index of the data port through which a packet leaves.
 	std::function<std::uint32_t(const Endpoint &source, const Endpoint &destination,

@@ -1,7 +1,7 @@
 // Compares the units before and after a change, and classifies each difference.
 #include "controller/modes/leaderless/store/units.h"
 
-#include "api/integrations/integration_record.h"
+#include "store/records/integration_record.h"
 #include "base/json_fields.h"
 #include "base/text.h"
 #include "controller/modes/leaderless/store/list_records.h"
@@ -41,7 +41,7 @@ Units units_of(const Content &all)
 		if (const ListRecord *list = list_record_of(record_key)) {
 			units.merge(list->split(value));
 		} else if (record_key.starts_with(key::integrations)) {
-			const std::string name = api::integration_name_key(
+			const std::string name = records::integration_name_key(
 				json_fields::text_member(fields_of(value), "name").value_or(""));
 			units[name] = {{record_key, value},
 				       {name, record_key.substr(key::integrations.size())}};

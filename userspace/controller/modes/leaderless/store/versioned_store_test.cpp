@@ -1,7 +1,7 @@
 // Merges real stores, for the records that need more than "the later write wins".
 #include "controller/modes/leaderless/store/versioned_store.h"
 
-#include "api/integrations/integration_record.h"
+#include "store/records/integration_record.h"
 #include "base/json_fields.h"
 #include "base/text.h"
 #include "store/identity/keyset.h"
@@ -147,11 +147,11 @@ TEST_CASE_FIXTURE(TwoStores, "a later revocation does not shorten a concurrent o
 
 TEST_CASE_FIXTURE(TwoStores, "of two integrations with one name the later one remains")
 {
-	a.put(api::integration_key("1"), R"({"name":"prod"})");
-	b.put(api::integration_key("2"), R"({"name":"Prod"})");
+	a.put(records::integration_key("1"), R"({"name":"prod"})");
+	b.put(records::integration_key("2"), R"({"name":"Prod"})");
 	exchange();
-	CHECK(a.get(api::integration_key("1")) == "absent");
-	CHECK(a.get(api::integration_name_key("prod")) == "2");
+	CHECK(a.get(records::integration_key("1")) == "absent");
+	CHECK(a.get(records::integration_name_key("prod")) == "2");
 }
 
 TEST_CASE_FIXTURE(TwoStores, "records of a newer release are shared, and those of a Raft cluster are not")

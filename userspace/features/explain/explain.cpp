@@ -1,0 +1,281 @@
+// Parses an explain request, evaluates it with the enforcing program, and renders the result.
+#include "features/explain/explain.h"
+
+#include "base/address.h"
+#include "base/spelling.h"
+#include "base/text.h"
+#include "base/timestamps.h"
+#include "policy/hosts/syntax/entry.h"
+#include "policy/hosts/syntax/url.h"
+#include "policy/dns/connection.h"
+#include "policy/model/verdicts.h"
+#include "controller/sets/named/set_matches.h"
+#include "proto/message_json.h"
+
+#include "neuwerk/v1/control.pb.h"
+
+#include <boost/json.hpp>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+constexpr std::size_t explained_grant_limit_count = 20;
+
+Result<> check_number(const char *what, std::uint32_t value, std::uint32_t max)
+{
+	if (value > max)
+		return fail(ErrorKind::invalid_argument, text(what, ": ", value, " is above ", max));
+	return {};
+}
+
+Result<model::Packet> packet_of(const v1::ExplainRequest &request)
+{
+	const auto source = parse_address(request.source());
+	if (!source)
+		return fail(ErrorKind::invalid_argument, "source: " + source.error().what);
+	const auto destination = hosts::looks_like_name(request.destination())
+					 ? model::placeholder_for(*source)
+					 : parse_address(request.destination());
+	if (!destination)
+		return fail(ErrorKind::invalid_argument, "destination: " + destination.error().what);
+	const auto protocol = parse_protocol(request.protocol());
+	if (!protocol)
+		return fail(ErrorKind::invalid_argument, "protocol: " + protocol.error().what);
+	for (const auto &checked : {check_number("source_port", request.source_port(), 65535),
+				    check_number("destination_port", request.destination_port(), 65535),
+				    check_number("icmp_type", request.icmp_type(), 255),
+				    check_number("icmp_code", request.icmp_code(), 255)})
+		if (!checked)
+			return tl::unexpected(checked.error());
+	return model::Packet{.source = *source,
+			     .destination = *destination,
+			     .protocol = *protocol,
+			     .source_port = static_cast<std::uint16_t>(request.source_port()),
+			     .destination_port = static_cast<std::uint16_t>(request.destination_port()),
+			     .icmp_type = static_cast<std::uint8_t>(request.icmp_type()),
+			     .icmp_code = static_cast<std::uint8_t>(request.icmp_code())};
+}
+
+// `policy_allows` is what the policy says; `allowed` is what happens.
+boost::json::object answer_of(const NamedExplanation &named)
+{
+	const auto &stop = named.way.stop;
+	const nw_verdict evaluated = named.explanation.verdict, verdict = stop ? stop->verdict : evaluated;
+	const bool policy_allows = model::allows(evaluated) ||
+				   (evaluated == NW_VERDICT_passed_to_kernel && named.explanation.decided);
+	v1::ExplainReply reply;
+	reply.set_verdict(std::string(model::verdict_name(verdict)));
+	if (stop)
+		reply.set_why(stop->why);
+	else if (named.is_unwritten && evaluated == NW_VERDICT_denied_by_default)
+		reply.set_why("no policy has been applied yet: all traffic is denied");
+	else if (named.rejects && evaluated == NW_VERDICT_denied_by_default)
+		reply.set_why("no group decided and default_policy is reject");
+	else
+		reply.set_why(std::string(model::verdict_why(verdict)));
+	reply.set_allowed((policy_allows || evaluated == NW_VERDICT_passed_to_kernel) && !stop);
+	reply.set_generation(named.explanation.generation);
+	reply.set_revision(named.revision);
+	reply.set_group(named.group);
+	reply.set_rule(named.rule);
+	if (policy_allows && named.explanation.decided &&
+	    (named.explanation.decision.flags & NW_DECISION_RAW_DENY))
+		reply.set_mode("audited");
+	reply.set_audit(named.audit);
+	boost::json::object answer = boost::json::parse(v1::to_json(reply)).as_object();
+	answer["policy_allows"] = policy_allows;
+	answer["ingress"] = named.way.ingress;
+	answer["egress"] = named.way.egress;
+	answer["gateway"] = named.way.gateway;
+	answer["external_address"] = named.way.external_address;
+	answer["grants"] = boost::json::array();
+	if (named.rejects)
+		answer["rejected"] = true;
+	if (named.target)
+		answer["forward_to"] = format_endpoint(*named.target);
+	if (const auto &block = named.block)
+		answer["block"] = {{"network", block->subject},
+				   {"since", format_time(block->since_ms)},
+				   {"until", format_time(block->until_ms)},
+				   {"by", block->by},
+				   {"reason", block->reason}};
+	return answer;
+}
+
+void add_inspection(boost::json::object &answer, const names::Prediction &prediction)
+{
+	if (prediction.is_inspected)
+		answer["inspection"] = {{"intercepted", prediction.is_intercepted},
+					{"needs_certificate", prediction.needs_certificate},
+					{"needs_response", prediction.needs_response},
+					{"reason", prediction.reason}};
+}
+
+void add_sets(boost::json::object &answer, const NamedSets *sets, const NamedExplanation &named,
+	      const model::Packet &packet, std::string_view name)
+{
+	for (const SetMatch &match :
+	     sets ? set_matches(*sets, packet, name, named.group, named.rule) : std::vector<SetMatch>())
+		answer.emplace("sets", boost::json::array())
+			.first->value()
+			.get_array()
+			.push_back(
+				{{"set", match.set},
+				 {"side", match.side},
+				 {"entry", match.entry},
+				 {"origin", match.origin},
+				 {"expires", match.expires_s == model::never_s
+						     ? boost::json::value()
+						     : boost::json::value(format_time_s(match.expires_s))}});
+}
+
+// Takes the method and the headers out of the request, and puts the parts of a URL in its place.
+Result<std::optional<model::HttpCall>> take_call(boost::json::object &request)
+{
+	const auto refuse = [](std::string what) {
+		return fail(ErrorKind::invalid_argument, std::move(what));
+	};
+	const boost::json::value method = request["method"], headers = request["headers"];
+	request.erase("method");
+	request.erase("headers");
+	const boost::json::value *to = request.if_contains("destination");
+	if (!to || !to->is_string() || !hosts::looks_like_url(to->get_string())) {
+		if (!method.is_null() || !headers.is_null())
+			return refuse("method and headers need a URL as the destination");
+		return std::nullopt;
+	}
+	const auto url = hosts::parse_url(to->get_string());
+	if (!url)
+		return refuse("destination: " + url.error().what);
+	if (!method.is_null() && !(method.is_string() && hosts::is_http_token(method.get_string())))
+		return refuse("method: expected an HTTP method, such as GET");
+	model::HttpCall call{url->is_https, method.is_null() ? "GET" : method.get_string().c_str(),
+			     url->target};
+	if (!headers.is_null() && !headers.is_object())
+		return refuse("headers: expected an object");
+	for (const auto &[name, value] : headers.is_null() ? boost::json::object() : headers.get_object()) {
+		if (!value.is_string() || !hosts::is_http_token(name))
+			return refuse("headers: each needs a name without spaces or colons, and a text");
+		if (lower(name) == "host")
+			return refuse("headers: the URL gives the Host, so put that name into the URL");
+		call.headers.emplace_back(lower(name), std::string_view(value.get_string()));
+	}
+	request["destination"] = url->host;
+	request["protocol"] = "tcp";
+	request["destination_port"] = url->port;
+	return call;
+}
+
+// Resolves the name as the client would, and evaluates the packet to its first address.
+Result<std::string> explain_by_name(NodeMonitor &node, const NameLookup *dns, model::Packet packet,
+				    const std::string &name, const model::HttpCall *call,
+				    const NamedSets *sets)
+{
+	const auto probe = dns ? dns->probe({name, packet.source.is_ipv4()}, packet.source)
+			       : fail(ErrorKind::unavailable, "no policy is active yet");
+	if (!probe)
+		return tl::unexpected(probe.error());
+	const names::NameRules &rules = probe->policy->rules;
+	const bool is_resolved = !probe->addresses.empty();
+	if (is_resolved)
+		packet.destination = probe->addresses.front();
+	std::vector<std::string_view> targets;
+	for (const names::Alias &alias : probe->aliases)
+		targets.push_back(alias.target);
+	names::Prediction prediction{};
+	const auto decide = [&](const policy::CompiledPolicy &tables) {
+		prediction = names::predict(tables, rules, {packet, name, call, targets});
+		return prediction.decision;
+	};
+	const NodeMonitor::Assumption assumed{probe->policy->generation, decide};
+	auto named = node.explain(packet, &assumed);
+	if (!named)
+		return tl::unexpected(named.error());
+	const names::NameVerdict &verdict = probe->verdict;
+	// The proxy's own verdict also covers aliases, and XDP's verdict also covers blocked addresses.
+	if (const auto denial = names::query_denial(verdict, model::allows(named->explanation.verdict))) {
+		named->explanation.verdict = static_cast<nw_verdict>(denial->verdict);
+		named->rejects = false; // The DNS proxy refuses the name, so no packet is sent.
+		named->group = rules.group_name(verdict.group);
+		named->rule = rules.rule_name(verdict.group, verdict.rule);
+	}
+	if (!is_resolved)
+		named->way = {};
+	boost::json::object answer = answer_of(*named);
+	if (!is_resolved && answer["allowed"] == true) {
+		answer["allowed"] = false;
+		answer["why"] = dns->is_on() ? "the client gets no address for this name"
+					     : "this node has no DNS proxy: dns.upstreams is not set";
+	}
+	add_inspection(answer, prediction);
+	add_sets(answer, sets, *named, packet, name);
+	answer["dns"] = {{"response", probe->response},
+			 {"why", probe->explanation()},
+			 {"address", is_resolved ? format_address(packet.destination) : ""}};
+	return boost::json::serialize(answer);
+}
+
+// A TLS rule sees a client without a server name, unless only a grant of the address leads to the rule.
+Result<std::string> explain_by_address(NodeMonitor &node, const NameLookup *dns, const model::Packet &packet,
+				       const model::HttpCall *call, const NamedSets *sets)
+{
+	auto named = node.explain(packet);
+	names::Prediction prediction{};
+	const auto active = dns ? dns->active_rules() : nullptr;
+	if (named && active && !named->explanation.decided && model::allows(named->explanation.verdict)) {
+		const auto decide = [&](const policy::CompiledPolicy &tables) {
+			prediction = names::predict(tables, active->rules, {packet, {}, call});
+			if (!prediction.is_inspected)
+				prediction = names::predict(tables, active->rules,
+							    {packet, dns->name_of(packet.destination), call});
+			return prediction.decision;
+		};
+		const NodeMonitor::Assumption assumed{active->generation, decide};
+		named = node.explain(packet, &assumed);
+	}
+	if (!named)
+		return tl::unexpected(named.error());
+	boost::json::object answer = answer_of(*named);
+	add_inspection(answer, prediction);
+	add_sets(answer, sets, *named, packet, dns ? dns->name_of(packet.destination) : "");
+	if (dns) {
+		answer["grants"] = grants_to_json(
+			dns->grants({{}, packet.destination, packet.source, explained_grant_limit_count})
+				.grants);
+		answer["expired_grants"] =
+			grants_to_json(dns->expired_grants(packet.destination, packet.source));
+		if (const std::string hint = dns->hint_for(packet);
+		    !hint.empty() && named->explanation.decided &&
+		    named->explanation.decision.flags & NW_DECISION_RAW_DENY)
+			answer["hint"] = hint;
+	}
+	return boost::json::serialize(answer);
+}
+
+} // namespace
+
+Result<std::string> explain_packet(NodeMonitor &node, const NameLookup *dns, const std::string &body,
+				   const NamedSets *sets)
+{
+	boost::system::error_code failure;
+	boost::json::value written = boost::json::parse(body, failure);
+	const auto call = written.is_object() ? take_call(written.get_object()) : std::nullopt;
+	if (!call)
+		return tl::unexpected(call.error());
+	v1::ExplainRequest request;
+	if (!v1::from_json(*call ? boost::json::serialize(written) : body, request))
+		return fail(ErrorKind::invalid_argument,
+			    "invalid json: expected the source, destination, protocol and ports of a packet");
+	const auto packet = packet_of(request);
+	if (!packet)
+		return tl::unexpected(packet.error());
+	const model::HttpCall *sent = *call ? &**call : nullptr;
+	if (!hosts::looks_like_name(request.destination()))
+		return explain_by_address(node, dns, *packet, sent, sets);
+	const auto name = hosts::parse_name(request.destination());
+	return name ? explain_by_name(node, dns, *packet, *name, sent, sets)
+		    : fail(ErrorKind::invalid_argument, "destination: " + name.error().what);
+}
+
+} // namespace neuwerk::daemon

@@ -1,0 +1,67 @@
+// Compiles documents that are not applied, for policy/diff and policy/test.
+#include "features/explain/policy_queries.h"
+
+#include "base/error_cause.h"
+#include "base/heap.h"
+#include "controller/policy/preview/preview.h"
+#include "policy/dns/connection.h"
+#include "features/explain/explain.h"
+
+namespace neuwerk::daemon {
+
+Result<std::string> NodePolicyQueries::explain(const std::string &request)
+{
+	return explain_packet(node_, dns_, request, sets_);
+}
+
+Result<std::string> NodePolicyQueries::diff_policies(const std::string &from, const std::string &to)
+{
+	const LargeWork work(from.size() + to.size());
+	const auto then = node_.compile(from);
+	if (!then)
+		return fail(then.error().kind, "from: " + then.error().what, ErrorCause::invalid_from_policy);
+	const auto now = node_.compile(to);
+	if (!now)
+		return fail(now.error().kind, "to: " + now.error().what, ErrorCause::invalid_to_policy);
+	const auto nothing = node_.compile(first_document);
+	if (!nothing)
+		return tl::unexpected(nothing.error());
+	const names::NameRules old_names(then->policy, then->compiled), new_names(now->policy, now->compiled);
+	const auto walk = [&](const policy::CompiledPolicy &compiled, const model::Packet &packet,
+			      const std::string &server_name) {
+		const std::string name =
+			server_name.empty() && dns_ ? dns_->name_of(packet.destination) : server_name;
+		names::Attempt attempt{.packet = packet, .name = name, .may_have_name = true};
+		const names::Prediction before = names::predict(then->compiled, old_names, attempt);
+		if (&compiled == &then->compiled)
+			return before.decision;
+		attempt.may_have_name = false;
+		attempt.visibility = names::Visibility::nothing;
+		// If the old policy would have ended an unread connection, this one was read.
+		const bool is_read = !server_name.empty() ||
+				     names::predict(then->compiled, old_names, attempt).decision.verdict !=
+					     NW_VERDICT_forwarded_in_xdp;
+		if (is_read) {
+			attempt.may_have_name = true;
+			attempt.visibility = before.is_intercepted      ? names::Visibility::everything
+					     : before.needs_certificate ? names::Visibility::handshake
+									: names::Visibility::server_name;
+		}
+		return names::predict(compiled, new_names, attempt).decision;
+	};
+	auto flows = count_ending_flows(node_.poller(), clock_, then->compiled, now->compiled, walk);
+	if (flows && dns_)
+		for (auto &[packet, hostname] : flows->examples)
+			if (hostname.empty())
+				hostname = dns_->name_of(packet.destination);
+	return difference_report({then->policy, then->compiled, old_names},
+				 {now->policy, now->compiled, new_names}, nothing->compiled, flows);
+}
+
+Result<std::string> NodePolicyQueries::test_policy(const std::string &document)
+{
+	return node_.compile(document).map(
+		[](const NodeMonitor::Draft &draft) { return test_report(draft.policy, draft.compiled); });
+}
+
+} // namespace neuwerk::daemon
