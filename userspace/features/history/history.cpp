@@ -63,9 +63,8 @@ bool is_history_on(const Config &config)
 
 const ConfigSection History::config_section{read_history, explain_history};
 
-History::History(Context &context, PolicyComponent &policy, DistributionNode &distribution, Dns &dns,
-		 Status &status)
-    : context_(context), policy_(policy), distribution_(distribution), dns_(dns), status_(status),
+History::History(Context &context, DistributionNode &distribution, Dns &dns, Status &status)
+    : context_(context), distribution_(distribution), dns_(dns), status_(status),
       views_(std::make_unique<HistoryViews>(context))
 {
 	distribution.on_query = [this](const v1::HistoryQuery &query) {
@@ -107,8 +106,7 @@ Result<> History::start(Phase phase)
 						own.max_age_days * history::day_ms, context_.clock, unix_ms,
 						has_space,
 						std::bind_front(&HistoryViews::count_bytes, views_.get())});
-		recorder_ = std::make_unique<HistoryRecorder>(context_, policy_, dns_, status_,
-							      *views_->aggregator);
+		recorder_ = std::make_unique<HistoryRecorder>(context_, dns_, status_, *views_->aggregator);
 		scanner_.start(history::Store::tick_period, [this] { recorder_->scan_flows_if_due(); });
 	}
 	if (views_->store || config.subscription)

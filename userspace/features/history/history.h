@@ -11,16 +11,14 @@ class DistributionNode;
 class Dns;
 class HistoryRecorder;
 class HistoryViews;
-class PolicyComponent;
 class Status;
 
 class History final : public Component {
 public:
-	using Dependencies = Needs<PolicyComponent, DistributionNode, Dns, Status>;
+	using Dependencies = Needs<DistributionNode, Dns, Status>;
 	static const ConfigSection config_section;
 
-	History(Context &context, PolicyComponent &policy, DistributionNode &distribution, Dns &dns,
-		Status &status);
+	History(Context &context, DistributionNode &distribution, Dns &dns, Status &status);
 	~History() override; // Earlier components publish events until they have stopped, so it writes the
 			     // last ones.
 
@@ -34,7 +32,6 @@ private:
 	void answer_control_plane(std::uint64_t id, const std::string &target);
 
 	Context &context_;
-	PolicyComponent &policy_;
 	DistributionNode &distribution_;
 	Dns &dns_;
 	Status &status_;

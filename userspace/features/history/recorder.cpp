@@ -8,7 +8,6 @@
 #include "features/status/flow_names.h"
 #include "neuwerk/v1/proxy.pb.h"
 #include "path/packet.h"
-#include "policy/model/abi_address.h"
 #include "policy/model/verdicts.h"
 
 namespace neuwerk::daemon {
@@ -17,77 +16,33 @@ namespace {
 
 using history::Kind, history::Verdict;
 
-ConnectionHistory::Key key_of(const model::Packet &packet)
+ConnectionHistory::Reading reading_of(const telemetry::FlowRecord &flow)
 {
-	return {packet.source, packet.destination, packet.source_port, packet.destination_port,
-		packet.protocol};
-}
-
-ConnectionHistory::Reading reading_of(const dataplane::TrafficEvent &flow, std::int64_t idle_ms)
-{
-	return {key_of(flow.packet), flow.time_ms - static_cast<std::int64_t>(flow.duration_ms),
-		flow.time_ms - idle_ms, static_cast<std::int64_t>(flow.bytes_out),
-		static_cast<std::int64_t>(flow.bytes_in)};
-}
-
-dataplane::TrafficEvent event_of_flow(const v1::Flow &flow)
-{
-	return {.packet = {.source = parse_address(flow.inside_address()).value_or(Address()),
-			   .destination = parse_address(flow.remote_address()).value_or(Address()),
-			   .protocol = parse_protocol(flow.protocol()).value_or(0),
-			   .source_port = static_cast<std::uint16_t>(flow.inside_port()),
-			   .destination_port = static_cast<std::uint16_t>(flow.remote_port())},
-		.time_ms = unix_ms(),
-		.bytes_out = flow.bytes_out(),
-		.bytes_in = flow.bytes_in(),
-		.duration_ms = flow.age_ms(),
-		.server_name = flow.server_name()};
-}
-
-// Scans have recorded a part of a long flow, so its end is never summed.
-bool is_within(FlowBudget &budget, const dataplane::EventRecord &raw, const model::FlowDetails &details,
-	       std::int64_t time_ms)
-{
-	const bool is_start = raw.event.kind == NW_EVENT_flow_started;
-	if (!is_start && (raw.event.kind != NW_EVENT_flow_ended ||
-			  details.age_ms >= details.idle_ms + ConnectionHistory::long_flow_ms))
-		return true;
-	return budget.admit(model::from_abi(raw.event.source), time_ms,
-			    {is_start ? 1 : 0, static_cast<std::int64_t>(raw.bytes_out),
-			     static_cast<std::int64_t>(raw.bytes_in)});
+	return {{flow.inside.address, flow.remote.address, flow.inside.port, flow.remote.port, flow.protocol},
+		flow.start_ms,
+		flow.last_packet_ms,
+		static_cast<std::int64_t>(flow.out.frame_bytes),
+		static_cast<std::int64_t>(flow.in.frame_bytes)};
 }
 
 } // namespace
 
-HistoryRecorder::HistoryRecorder(Context &context, PolicyComponent &policy, Dns &dns, Status &status,
-				 history::Aggregator &aggregator)
-    : context_(context), policy_(policy), dns_(dns), status_(status), aggregator_(aggregator),
-      since_ns_(std::chrono::nanoseconds(SystemClock().now().time_since_epoch()).count()),
+HistoryRecorder::HistoryRecorder(Context &context, Dns &dns, Status &status, history::Aggregator &aggregator)
+    : context_(context), dns_(dns), status_(status), aggregator_(aggregator),
       connections_(aggregator, unix_ms())
 {
 	using namespace telemetry;
 	auto &events = context.events;
-	subscriptions_.push_back(events.subscribe<BacklogBatch>(
-		"history", [this](const auto &next) { on_batch(next.batch); }));
-	subscriptions_.push_back(events.subscribe<DeniedPackets>(
-		"history", [this](const auto &denied) { denials_.add_count(denied.entry, denied.count); }));
-	subscriptions_.push_back(events.subscribe<DenialRoundEnded>(
-		"history", [this](const auto &round) { on_denial_round(round.overflow_packets); }));
+	subscriptions_.push_back(
+		events.subscribe<FlowChange>("history", [this](const auto &change) { on_flow(change); }));
+	subscriptions_.push_back(
+		events.subscribe<DenialRecord>("history", [this](const auto &denial) { on_denial(denial); }));
+	subscriptions_.push_back(events.subscribe<BatchEnded>(
+		"history", [this](const auto &end) { on_batch_end(end.lost_count); }));
 	subscriptions_.push_back(
 		events.subscribe<AnsweredQuery>("history", [this](const auto &query) { on_query(query); }));
 	subscriptions_.push_back(events.subscribe<ProxiedRequest>(
 		"history", [this](const auto &ended) { on_request(ended); }));
-	subscriptions_.push_back(events.subscribe<LiveTraffic>("history", [this](const auto &live) {
-		if (live.event.is_tls_denial()) // A backlog has no server names.
-			aggregator_.add(denial_of(live.event));
-	}));
-}
-
-dataplane::TrafficEvent HistoryRecorder::named(dataplane::TrafficEvent event, std::int64_t time_ms) const
-{
-	name_event(event, policy_.generations());
-	event.time_ms = time_ms;
-	return event;
 }
 
 history::Record HistoryRecorder::record_of(const dataplane::TrafficEvent &event, bool is_inbound)
@@ -114,9 +69,19 @@ history::Record HistoryRecorder::record_of(const dataplane::TrafficEvent &event,
 	return record;
 }
 
-history::Record HistoryRecorder::denial_of(const dataplane::TrafficEvent &event)
+void HistoryRecorder::on_denial(const telemetry::DenialRecord &denial)
 {
+	const dataplane::TrafficEvent &event = denial.event;
+	const history::Amounts amounts{static_cast<std::int64_t>(denial.count)};
+	if (denial.kind == telemetry::DenialRecord::Kind::unattributed) {
+		aggregator_.add({.position = {event.time_ms},
+				 .verdict = Verdict::denied,
+				 .is_aggregate = true,
+				 .amounts = amounts});
+		return;
+	}
 	history::Record record = record_of(event);
+	record.amounts = amounts;
 	record.verdict = event.is_audited() ? Verdict::audited : Verdict::denied;
 	if (!event.method.empty()) {
 		record.kind = Kind::request;
@@ -126,61 +91,36 @@ history::Record HistoryRecorder::denial_of(const dataplane::TrafficEvent &event)
 	} else if (!event.is_audited()) {
 		record.detail = model::verdict_name(event.verdict);
 	}
-	return record;
+	aggregator_.add(record);
 }
 
-void HistoryRecorder::on_batch(const v1::EventBatch &batch)
+void HistoryRecorder::on_flow(const telemetry::FlowChange &change)
 {
-	const dataplane::EventClock clock;
+	const telemetry::FlowRecord &flow = change.flow;
+	const ConnectionHistory::Reading reading = reading_of(flow);
+	// Scans have recorded a part of a long flow, so its end is never summed.
+	const bool is_long =
+		change.is_end && flow.last_packet_ms - flow.start_ms >= ConnectionHistory::long_flow_ms;
 	const std::scoped_lock lock(budget_mutex_);
-	int index = -1;
-	dataplane::for_each_record(batch, [&](const dataplane::EventRecord &raw,
-					      const model::FlowDetails &details) {
-		index++;
-		if (!is_within(budget_, raw, details, clock.unix_ms_of(raw.event)))
-			return;
-		dataplane::TrafficEvent event = dataplane::event_of(raw, details);
-		event.time_ms = clock.unix_ms_of(raw.event);
-		if (index < batch.flow_names_size())
-			event.server_name = batch.flow_names(index);
-		const auto describe = [&] {
-			return record_of(named(event, event.time_ms), (details.role & NW_FLOW_INBOUND) != 0);
-		};
-		if (event.kind == NW_EVENT_flow_started)
-			connections_.on_start(key_of(event.packet), describe());
-		else if (event.kind == NW_EVENT_flow_ended)
-			connections_.on_end(reading_of(event, details.idle_ms), std::ref(describe));
-		else if (event.kind == NW_EVENT_throttled)
-			aggregator_.add(denial_of(named(event, event.time_ms)));
-		else if (!event.is_tls_denial() && std::cmp_greater_equal(raw.event.time_ns, since_ns_))
-			denials_.add_sample(raw.event);
-	});
+	if (!is_long && !budget_.admit(flow.inside.address, flow.time_ms,
+				       {change.is_end ? 0 : 1, reading.bytes_out, reading.bytes_in}))
+		return;
+	const auto describe = [&] { return record_of(change.named(), flow.is_inbound); };
+	if (change.is_end)
+		connections_.on_end(reading, std::ref(describe));
+	else
+		connections_.on_start(reading.key, describe());
+}
+
+void HistoryRecorder::on_batch_end(std::uint64_t lost_count)
+{
+	const std::scoped_lock lock(budget_mutex_);
 	budget_.flush(aggregator_);
-	if (batch.lost() > 0)
+	if (lost_count > 0)
 		aggregator_.add({.position = {unix_ms()},
 				 .is_aggregate = true,
 				 .detail = "lost events",
-				 .amounts = {static_cast<std::int64_t>(batch.lost())}});
-}
-
-// XDP counts packets by destination. Those without a sample go to the last client of that destination.
-void HistoryRecorder::on_denial_round(std::uint64_t overflow_packets)
-{
-	const dataplane::EventClock clock;
-	const telemetry::DenialMerger::Merged merged = denials_.end_round(overflow_packets);
-	for (const nw_event &sample : merged.samples)
-		aggregator_.add(
-			denial_of(named(dataplane::event_of({sample}, {}), clock.unix_ms_of(sample))));
-	for (const auto &[denial, packets] : merged.aggregates) {
-		history::Record record = denial_of(named(dataplane::event_of(denial), unix_ms()));
-		record.amounts.count = static_cast<std::int64_t>(packets);
-		aggregator_.add(record);
-	}
-	if (merged.overflow_packets > 0)
-		aggregator_.add({.position = {unix_ms()},
-				 .verdict = Verdict::denied,
-				 .is_aggregate = true,
-				 .amounts = {static_cast<std::int64_t>(merged.overflow_packets)}});
+				 .amounts = {static_cast<std::int64_t>(lost_count)}});
 }
 
 void HistoryRecorder::on_query(const telemetry::AnsweredQuery &query)
@@ -207,7 +147,7 @@ void HistoryRecorder::on_query(const telemetry::AnsweredQuery &query)
 void HistoryRecorder::on_request(const telemetry::ProxiedRequest &ended)
 {
 	const v1::ProxyRequest &request = ended.request;
-	if (request.result() != "allowed") // It has arrived as LiveTraffic.
+	if (request.result() != "allowed") // It has arrived as a DenialRecord.
 		return;
 	history::Record record = record_of(
 		{.packet = {.source = parse_address(request.source_address()).value_or(Address()),
@@ -235,13 +175,16 @@ void HistoryRecorder::scan_flows_if_due()
 	scan_due_ = context_.clock.now() + scan_pause_min +
 		    scan_pause_per_flow * static_cast<std::int64_t>(poller->active_flows());
 	const FlowNames flow_names(status_.monitor(), &dns_);
-	const auto take = [&](const v1::Flow &flow) {
-		dataplane::TrafficEvent event = event_of_flow(flow);
-		connections_.on_open(reading_of(event, std::int64_t{flow.idle_seconds()} * 1000), [&] {
-			const FlowNames::Names found = flow_names.of(flow);
-			event.group_name = found.group;
-			event.rule_name = found.rule;
-			return record_of(event, flow.direction() == "inbound");
+	const auto take = [&](const v1::Flow &listed) {
+		const telemetry::FlowRecord flow = telemetry::record_of(listed, unix_ms());
+		connections_.on_open(reading_of(flow), [&] {
+			const FlowNames::Names found = flow_names.of(listed);
+			return record_of({.packet = {flow.inside.address, flow.remote.address, flow.protocol,
+						     flow.inside.port, flow.remote.port},
+					  .server_name = listed.server_name(),
+					  .group_name = std::string(found.group),
+					  .rule_name = std::string(found.rule)},
+					 flow.is_inbound);
 		});
 		return !context_.startup.is_stopping;
 	};

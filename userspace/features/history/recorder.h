@@ -4,7 +4,6 @@
 #include "features/history/answered_names.h"
 #include "features/history/connections.h"
 #include "features/history/flow_budget.h"
-#include "telemetry/traffic/denial_merger.h"
 #include "features/status/status.h"
 #include "telemetry/events/traffic_events.h"
 
@@ -12,8 +11,7 @@ namespace neuwerk::daemon {
 
 class HistoryRecorder {
 public:
-	HistoryRecorder(Context &context, PolicyComponent &policy, Dns &dns, Status &status,
-			history::Aggregator &aggregator);
+	HistoryRecorder(Context &context, Dns &dns, Status &status, history::Aggregator &aggregator);
 	// Call it regularly, from one thread.
 	void scan_flows_if_due();
 
@@ -24,24 +22,19 @@ private:
 
 	[[nodiscard]] history::Record record_of(const dataplane::TrafficEvent &event,
 						bool is_inbound = false);
-	[[nodiscard]] history::Record denial_of(const dataplane::TrafficEvent &event);
-	[[nodiscard]] dataplane::TrafficEvent named(dataplane::TrafficEvent event,
-						    std::int64_t time_ms) const;
-	void on_batch(const v1::EventBatch &batch);
-	void on_denial_round(std::uint64_t overflow_packets);
+	void on_flow(const telemetry::FlowChange &change);
+	void on_batch_end(std::uint64_t lost_count);
+	void on_denial(const telemetry::DenialRecord &denial);
 	void on_query(const telemetry::AnsweredQuery &query);
 	void on_request(const telemetry::ProxiedRequest &ended);
 
 	Context &context_;
-	PolicyComponent &policy_;
 	Dns &dns_;
 	Status &status_;
 	history::Aggregator &aggregator_;
-	const std::int64_t since_ns_;
 	ConnectionHistory connections_;
 	std::mutex budget_mutex_;
 	FlowBudget budget_;
-	telemetry::DenialMerger denials_;
 	Instant scan_due_;
 	std::mutex answers_mutex_; // for the next three members
 	// Many names share an address, so a connection gets the one that its own client asked for.

@@ -3,7 +3,6 @@
 
 #include "base/host_name.h"
 #include "base/log.h"
-#include "controller/config/proxy_socket.h"
 #include "features/dns/dns.h"
 #include "features/logs/port_indexes.h"
 #include "features/logs/logs_config.h"
@@ -109,18 +108,13 @@ void log_node_change(logs::Router &router, logs::JsonLine line)
 
 const ConfigSection Logs::config_section{read_logs, explain_logs, check_logs};
 
-Logs::Logs(Context &context, PolicyComponent &policy, Dns &dns)
-    : context_(context), policy_(policy),
+Logs::Logs(Context &context, PolicyComponent &policy, Dns &dns, Status &status)
+    : context_(context), policy_(policy), status_(status),
       router_(std::make_shared<logs::Router>(logged_hostname(context.config.of<LogsConfig>())))
 {
 	for (const logs::OutputSettings &output : context.config.of<LogsConfig>().outputs)
 		router_->add(output, context.clock);
-	traffic_ =
-		std::make_unique<logs::TrafficLog>(*router_, [&policy, &dns](dataplane::TrafficEvent &event) {
-			name_event(event, policy.generations());
-			event.hostname = !event.server_name.empty() ? event.server_name
-								    : dns.name_of(event.packet.destination);
-		});
+	traffic_ = std::make_unique<logs::TrafficLog>(*router_, std::bind_front(&Dns::name_of, &dns));
 	traffic_->ifindex_of =
 		std::bind_front(&PortIndexes::find,
 				std::make_shared<PortIndexes>(context.config.dataplane.ports, context.clock));
@@ -134,7 +128,6 @@ Logs::Logs(Context &context, PolicyComponent &policy, Dns &dns)
 Logs::~Logs()
 {
 	subscriptions_.clear();
-	traffic_->end_denial_round(0);
 	if (scanner_)
 		save_meter();
 	const Instant deadline = SystemClock().now() + flush_timeout;
@@ -144,19 +137,17 @@ Logs::~Logs()
 
 Result<> Logs::start(Phase phase)
 {
-	const bool has_meter = needs_backlog() && router_->wants(topic::ipfix_flows);
-	if (phase == Phase::restore) { // The backlogs are published from the next phase on.
-		traffic_->samples_since_ns =
-			std::chrono::nanoseconds(SystemClock().now().time_since_epoch()).count();
-		if (has_meter)
-			traffic_->meter.restore(context_.files.read(meter_path()).value_or(""));
-	}
+	const bool has_meter = !context_.config.dataplane.ports.empty() && router_->wants(topic::ipfix_flows);
+	if (phase == Phase::restore && has_meter) // The backlogs are published from the next phase on.
+		traffic_->meter.restore(context_.files.read(meter_path()).value_or(""));
 	if (phase != Phase::enforce)
 		return {};
 	for (logs::Output &output : router_->outputs)
 		output.start();
 	if (has_meter)
-		start_scanner();
+		scanner_.emplace().start(
+			std::chrono::seconds(context_.config.of<LogsConfig>().active_timeout_s),
+			[this] { scan_flows(); });
 	return {};
 }
 
@@ -164,12 +155,6 @@ void Logs::stop()
 {
 	if (scanner_)
 		scanner_->stop();
-}
-
-bool Logs::needs_backlog() const
-{
-	return !context_.config.dataplane.ports.empty() &&
-	       router_->wants(~(topic::dns | topic::admin | topic::requests));
 }
 
 void Logs::subscribe()
@@ -184,50 +169,34 @@ void Logs::subscribe()
 	if (router_->wants(topic::admin))
 		subscriptions_.push_back(events.subscribe<telemetry::AdminRequest>(
 			"logs", [this](const auto &ended) { log_admin_request(*router_, ended); }));
-	if (needs_backlog())
+	if (router_->wants(topic::denials))
+		subscriptions_.push_back(events.subscribe<telemetry::DenialRecord>(
+			"logs", [this](const auto &denial) { traffic_->on_denial(denial); }));
+	if (router_->wants(topic::flows | topic::nat | topic::ipfix_flows))
+		subscriptions_.push_back(events.subscribe<telemetry::FlowChange>(
+			"logs", [this](const auto &change) { traffic_->on_flow(change); }));
+	if (router_->wants(~(topic::dns | topic::admin | topic::requests)))
 		subscriptions_.push_back(
-			events.subscribe<telemetry::BacklogBatch>("logs", [this](const auto &next) {
-				lost_event_count_ += next.batch.lost();
-				if (next.batch.lost() > 0)
+			events.subscribe<telemetry::BatchEnded>("logs", [this](const auto &end) {
+				lost_event_count_ += end.lost_count;
+				if (end.lost_count > 0)
 					loss_warning_until_ =
 						context_.clock.now() + logs::Output::loss_warning_time;
-				traffic_->on_batch(next.batch);
 			}));
-	if (!router_->wants(topic::denials))
-		return;
-	subscriptions_.push_back(
-		events.subscribe<telemetry::DeniedPackets>("logs", [this](const auto &denied) {
-			traffic_->denials.add_count(denied.entry, denied.count);
-		}));
-	subscriptions_.push_back(events.subscribe<telemetry::DenialRoundEnded>(
-		"logs", [this](const auto &round) { traffic_->end_denial_round(round.overflow_packets); }));
-	subscriptions_.push_back(events.subscribe<telemetry::LiveTraffic>("logs", [this](const auto &live) {
-		if (live.event.is_tls_denial()) // A backlog has no server names.
-			logs::log_tls_denial(*router_, live.event);
-	}));
-}
-
-void Logs::start_scanner()
-{
-	poller_ = std::make_unique<PollerClient>(poller_socket_of(context_.config));
-	proxy_ = std::make_unique<PollerClient>(proxy_socket_of(context_.config));
-	scanner_.emplace().start(std::chrono::seconds(context_.config.of<LogsConfig>().active_timeout_s),
-				 [this] { scan_flows(); });
 }
 
 void Logs::scan_flows()
 {
-	if (!poller_->status()) // Unlike the list, this call has a timeout.
+	PollerLink &poller = status_.monitor().poller();
+	if (!poller.status()) // Unlike the list, this call has a timeout.
 		return;
 	const std::chrono::seconds timeout(context_.config.of<LogsConfig>().active_timeout_s);
 	traffic_->meter.begin_scan();
 	const auto take = [&](const v1::Flow &flow) {
-		traffic_->on_open_flow(flow, timeout);
+		traffic_->on_open_flow(telemetry::record_of(flow, unix_ms()), timeout);
 		return !context_.startup.is_stopping;
 	};
-	Result<> listed = poller_->list_flows({}, take);
-	if (listed && proxy_->status())
-		listed = proxy_->list_flows({}, take);
+	const Result<> listed = poller.list_flows({}, take);
 	traffic_->meter.end_scan(listed && !context_.startup.is_stopping);
 	save_meter();
 }

@@ -17,15 +17,15 @@ namespace neuwerk::daemon {
 struct ConfigSection;
 class Dns;
 class PolicyComponent;
-class PollerClient;
+class Status;
 
 class Logs final : public Component {
 public:
-	using Dependencies = Needs<PolicyComponent, Dns>;
+	using Dependencies = Needs<PolicyComponent, Dns, Status>;
 	static const ConfigSection config_section;
 	static constexpr Duration flush_timeout = std::chrono::seconds(2); // for all outputs together
 
-	Logs(Context &context, PolicyComponent &policy, Dns &dns);
+	Logs(Context &context, PolicyComponent &policy, Dns &dns, Status &status);
 	// It flushes the queues, because earlier components produce records until they have stopped.
 	~Logs() override;
 
@@ -37,21 +37,19 @@ public:
 	Result<> swap_policy(const PolicySwap &swap, const std::function<Result<>()> &activate) override;
 
 private:
-	[[nodiscard]] bool needs_backlog() const;
 	void subscribe();
-	void start_scanner();
 	void scan_flows();
 	void save_meter();
 	[[nodiscard]] std::string meter_path() const;
 
 	Context &context_;
 	PolicyComponent &policy_;
+	Status &status_;
 	const std::shared_ptr<logs::Router> router_; // Callbacks that outlive this component share it.
 	std::unique_ptr<logs::TrafficLog> traffic_;
 	std::atomic<std::uint64_t> lost_event_count_ = 0;
 	std::atomic<Instant> loss_warning_until_{};
 	bool is_meter_saved_ = true;
-	std::unique_ptr<PollerClient> poller_, proxy_; // Both list their open flows for the scanner.
 	std::optional<LoopThread> scanner_;
 	telemetry::Subscriptions subscriptions_;
 };

@@ -2,8 +2,6 @@
 #include "features/status/finding_collector.h"
 
 #include "base/log.h"
-#include "dataplane/events/events.h"
-#include "features/status/node_monitor.h"
 #include "features/status/traffic_recorder.h"
 #include "telemetry/events/traffic_events.h"
 
@@ -64,17 +62,10 @@ void FindingCollector::run()
 
 void FindingCollector::round()
 {
-	const std::uint64_t overflow_packets =
-		deps_.enforcer.drain_denials([this](const nw_denial &denial, std::uint32_t packet_count) {
-			dataplane::TrafficEvent last;
-			deps_.events.publish([&] {
-				last = dataplane::event_of(denial);
-				name_event(last, deps_.generations);
-				return telemetry::DeniedPackets{denial, last, packet_count};
-			});
-		});
+	const std::uint64_t overflow_packets = deps_.enforcer.drain_denials(
+		std::bind_front(&telemetry::TrafficDecoder::add_denied, &deps_.decoder));
 	uncounted_packets_ += overflow_packets;
-	deps_.events.publish([&] { return telemetry::DenialRoundEnded{overflow_packets}; });
+	deps_.decoder.end_denial_round(overflow_packets);
 	v1::ListFlowsRequest question;
 	question.set_limit(observe::Observer::tapped_limit_count);
 	if (deps_.observer.is_tapped())

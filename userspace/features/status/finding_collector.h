@@ -4,7 +4,7 @@
 #include "controller/policy/policy_controller.h"
 #include "controller/supervision/poller_client.h"
 #include "telemetry/findings/observe.h"
-#include "telemetry/events/event_feed.h"
+#include "telemetry/traffic/traffic_decoder.h"
 
 #include <atomic>
 #include <condition_variable>
@@ -24,7 +24,7 @@ public:
 	struct Dependencies {
 		observe::Observer &observer;
 		Enforcer &enforcer;
-		Generations &generations;
+		telemetry::TrafficDecoder &decoder;
 		PollerLink &poller;
 		telemetry::EventFeed &events;
 		TrafficRecorder *traffic = nullptr;

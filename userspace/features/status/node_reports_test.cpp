@@ -381,9 +381,10 @@ TEST_CASE_FIXTURE(Bench, "counted denials become findings that name group, rule 
 	line.source = model::to_abi(inside);
 	enforcer.denials = {{line, 40}};
 	telemetry::EventFeed feed;
+	telemetry::TrafficDecoder decoder(feed, [&](auto &event) { name_event(event, generations); });
 	FindingCollector collector({.observer = *observer,
 				    .enforcer = enforcer,
-				    .generations = generations,
+				    .decoder = decoder,
 				    .poller = poller,
 				    .events = feed});
 	collector.round();

@@ -66,7 +66,8 @@ Status::Status(Context &context, PolicyComponent &policy, ClusterNode &cluster, 
 	       [this] { return support_archive(context_, cluster_, observer_->finding_count().value_or(0)); },
 	       &dns, [&context] { return data_port_lease_expiry_s(context.config); },
 	       [&sets](const Address &client) { return sets.selectors().workload_of(client); }}),
-      traffic_(context, monitor_, dns)
+      traffic_(context, monitor_, dns),
+      decoder_(context.events, [&policy](auto &event) { name_event(event, policy.generations()); })
 {
 	subscribe();
 }
@@ -105,10 +106,12 @@ NodeMonitor::Dependencies Status::monitor_dependencies()
 
 Result<> Status::start(Phase phase)
 {
-	if (phase == Phase::enforce)
+	if (phase == Phase::enforce) {
+		decoder_.start(!context_.config.dataplane.ports.empty());
 		for (const auto &socket :
 		     {poller_socket_of(context_.config), proxy_socket_of(context_.config)})
 			backlog_readers_.push_back(read_backlog(socket, context_.events, context_.files));
+	}
 	if (phase == Phase::records)
 		open_findings();
 	if (phase != Phase::serve)
@@ -137,8 +140,8 @@ void Status::open_findings()
 		 .hint_for = std::bind_front(&Dns::hint_for, &dns_)});
 	cluster_.follow_setting(records::key::performance_mode,
 				[this](const auto &value) { observer_->record_findings(value != "0"); });
-	collector_.emplace(FindingCollector::Dependencies{
-		*observer_, context_.enforcer, policy_.generations(), *poller_, context_.events, &traffic_});
+	collector_.emplace(FindingCollector::Dependencies{*observer_, context_.enforcer, decoder_, *poller_,
+							  context_.events, &traffic_});
 }
 
 void Status::drain()
@@ -150,7 +153,8 @@ void Status::stop()
 {
 	if (collector_)
 		collector_->stop();
-	backlog_readers_.clear(); // Later events stay in the backlogs for the next neuwerkd.
+	backlog_readers_.clear();     // Later events stay in the backlogs for the next neuwerkd.
+	decoder_.end_denial_round(0); // publishes the denials that were waiting for another round
 }
 
 void Status::add_routes(api::Routes &routes, api::Services &services)

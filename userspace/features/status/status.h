@@ -6,6 +6,7 @@
 #include "features/status/finding_collector.h"
 #include "features/status/node_reports.h"
 #include "features/status/traffic_routes.h"
+#include "telemetry/traffic/traffic_decoder.h"
 
 namespace neuwerk::daemon {
 
@@ -87,6 +88,7 @@ private:
 	NodeMonitor monitor_;
 	NodeReports reports_;
 	TrafficRecorder traffic_;
+	telemetry::TrafficDecoder decoder_;
 	std::optional<FindingCollector> collector_;
 	std::vector<std::unique_ptr<PollerClient>> backlog_readers_;
 	telemetry::Subscriptions subscriptions_;

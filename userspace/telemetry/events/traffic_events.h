@@ -1,8 +1,9 @@
 // Defines the events of XDP, the poller and the proxy. Each TrafficEvent has its group and rule names.
 #pragma once
 
-#include "abi/denial.h"
 #include "dataplane/events/traffic_event.h"
+
+#include <functional>
 
 namespace neuwerk::v1 {
 class EventBatch;
@@ -21,14 +22,8 @@ struct LiveTraffic {
 
 // XDP counted this many denied or audited packets in one entry of the map `denials`.
 struct DeniedPackets {
-	const nw_denial &entry;
 	const dataplane::TrafficEvent &last;
 	std::uint64_t count;
-};
-
-// All DeniedPackets of one pass over the map have been published.
-struct DenialRoundEnded {
-	std::uint64_t overflow_packets; // These did not fit in the map.
 };
 
 // The proxy allowed this many requests and relayed connections by one rule.
@@ -48,9 +43,49 @@ struct WatchedConnection {
 	const dataplane::TrafficEvent &event;
 };
 
-// These are the next records in the backlog of the poller or the proxy. Read them with for_each_record().
+// These are the next records in the backlog of the poller or the proxy. TrafficDecoder reads them.
 struct BacklogBatch {
 	const v1::EventBatch &batch;
+};
+
+struct Totals {
+	std::uint64_t packets = 0, frame_bytes = 0;
+};
+
+// A flow at its start, at its end, or in a list of open flows. Times are Unix times.
+struct FlowRecord {
+	Endpoint inside, remote, external; // Without translation, `external` has the address of `inside`.
+	std::uint8_t protocol = 0;
+	bool is_inbound = false, is_internal = false, is_translated = false;
+	Totals out, in;
+	std::int64_t time_ms = 0, start_ms = 0, last_packet_ms = 0;
+};
+
+// A flow has started or ended. Unlike LiveTraffic, this comes from a backlog, which has every flow.
+struct FlowChange {
+	FlowRecord flow;
+	bool is_end;
+	std::uint8_t end_reason;                        // one of NW_END_REASONS
+	std::function<dataplane::TrafficEvent()> named; // adds the server, group and rule names, at a cost
+};
+
+// Denied or audited traffic. Each packet is in one record only.
+struct DenialRecord {
+	enum class Kind {
+		sample,       // one packet, with its client
+		aggregate,    // packets without a sample; the source is the last client of their destination
+		unattributed, // packets that did not fit in the map `denials`; the event has only a time
+		throttled,    // a source exceeded a limit; its packets are not counted
+		connection,   // a TLS connection or an HTTP request
+	};
+	Kind kind;
+	const dataplane::TrafficEvent &event; // with its time, group name and rule name
+	std::uint64_t count = 1;
+};
+
+// All records of one batch of a backlog have been published.
+struct BatchEnded {
+	std::uint64_t lost_count; // The backlog has dropped these events before the batch.
 };
 
 } // namespace neuwerk::telemetry

@@ -22,7 +22,7 @@ void set_echo_type(Translation &headers, bool is_request)
 		static_cast<std::uint16_t>((is_request ? nw_echo_request(headers.protocol) : reply) << 8);
 }
 
-bool is_below(const Totals &now, const Totals &before)
+bool is_below(const telemetry::Totals &now, const telemetry::Totals &before)
 {
 	return now.packets < before.packets || now.frame_bytes < before.frame_bytes;
 }
@@ -40,8 +40,8 @@ void FlowMeter::report(const FlowReading &flow, Reported before, EndReason reaso
 	if (is_below(flow.out, before.out) || is_below(flow.in, before.in))
 		before = {}; // Another flow has the same addresses and ports.
 	const std::int64_t start_ms = before.until_ms != 0 ? before.until_ms : flow.start_ms;
-	const auto emit = [&](Translation headers, const Totals &now, const Totals &then,
-			      bool is_from_initiator) {
+	const auto emit = [&](Translation headers, const telemetry::Totals &now,
+			      const telemetry::Totals &then, bool is_from_initiator) {
 		const std::uint64_t packets = now.packets - then.packets,
 				    bytes = now.frame_bytes - then.frame_bytes;
 		if (nw_is_icmp(flow.protocol))

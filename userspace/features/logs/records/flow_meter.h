@@ -2,6 +2,7 @@
 #pragma once
 
 #include "features/logs/outputs/ipfix.h"
+#include "telemetry/events/traffic_events.h"
 
 #include <functional>
 #include <map>
@@ -10,16 +11,7 @@
 
 namespace neuwerk::logs {
 
-struct Totals {
-	std::uint64_t packets = 0, frame_bytes = 0;
-};
-
-struct FlowReading {
-	Endpoint inside, remote, external; // Without translation, `external` equals `inside`.
-	std::uint8_t protocol = 0;
-	bool is_inbound = false;
-	Totals out, in;
-	std::int64_t start_ms = 0, last_packet_ms = 0;
+struct FlowReading : telemetry::FlowRecord {
 	std::uint32_t inside_ifindex = 0, remote_ifindex = 0;
 
 	[[nodiscard]] Translation outbound_headers() const
@@ -59,7 +51,7 @@ private:
 		auto operator<=>(const Key &) const = default;
 	};
 	struct Reported {
-		Totals out, in;
+		telemetry::Totals out, in;
 		std::int64_t until_ms = 0;
 		std::uint64_t scans_since_seen = 0;
 	};

@@ -10,13 +10,13 @@ namespace {
 
 FlowReading reading_of(std::uint64_t packets, std::int64_t start_ms = 1000)
 {
-	return {.inside = {ipv4(1), 10},
-		.remote = {ipv4(2), 20},
-		.external = {ipv4(3), 30},
-		.protocol = 17,
-		.out = {packets, 114 * packets},
-		.start_ms = start_ms,
-		.last_packet_ms = start_ms + static_cast<std::int64_t>(packets)};
+	return {{.inside = {ipv4(1), 10},
+		 .remote = {ipv4(2), 20},
+		 .external = {ipv4(3), 30},
+		 .protocol = 17,
+		 .out = {packets, 114 * packets},
+		 .start_ms = start_ms,
+		 .last_packet_ms = start_ms + static_cast<std::int64_t>(packets)}};
 }
 
 struct Metering {

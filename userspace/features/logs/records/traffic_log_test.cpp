@@ -7,6 +7,8 @@
 #include "features/logs/outputs/test_collector.h"
 #include "features/logs/records/json_line.h"
 #include "policy/model/abi_address.h"
+#include "telemetry/events/traffic_events.h"
+#include "telemetry/traffic/traffic_decoder.h"
 
 #include <ctime>
 
@@ -20,6 +22,11 @@ struct Logging {
 	{
 		router.add(settings, clock);
 		router.outputs[0].start();
+		decoder.start(true);
+	}
+	void on_batch(const v1::EventBatch &batch)
+	{
+		events.publish([&] { return telemetry::BacklogBatch{batch}; });
 	}
 	void flush()
 	{
@@ -27,7 +34,14 @@ struct Logging {
 	}
 	SystemClock clock;
 	Router router{"fw1"};
-	TrafficLog traffic{router, [](dataplane::TrafficEvent &event) { event.rule_name = "web"; }};
+	TrafficLog traffic{router, [](const Address &) { return ""; }};
+	telemetry::EventFeed events;
+	telemetry::TrafficDecoder decoder{events,
+					  [](dataplane::TrafficEvent &event) { event.rule_name = "web"; }};
+	telemetry::Subscription flows = events.subscribe<telemetry::FlowChange>(
+		"test", std::bind_front(&TrafficLog::on_flow, &traffic));
+	telemetry::Subscription denials = events.subscribe<telemetry::DenialRecord>(
+		"test", std::bind_front(&TrafficLog::on_denial, &traffic));
 };
 
 v1::EventBatch batch_of(std::uint8_t kind, std::uint8_t protocol, int count = 1)
@@ -60,9 +74,9 @@ TEST_CASE("an output gets only its topics, and a tunnel's record has a protocol 
 {
 	const TemporaryDirectory directory;
 	Logging logging({.type = OutputType::file, .topics = topic::flows, .path = directory / "log"});
-	logging.traffic.on_batch(batch_of(NW_EVENT_flow_started, IPPROTO_ESP));
-	logging.traffic.on_batch(batch_of(NW_EVENT_flow_ended, IPPROTO_ESP));
-	log_tls_denial(logging.router, {});
+	logging.on_batch(batch_of(NW_EVENT_flow_started, IPPROTO_ESP));
+	logging.on_batch(batch_of(NW_EVENT_flow_ended, IPPROTO_ESP));
+	logging.traffic.on_denial({telemetry::DenialRecord::Kind::connection, {}});
 	logging.flush();
 	const std::string lines = SystemFiles().read(directory / "log").value();
 	CHECK(lines.substr(lines.find("\"kind")) ==
@@ -81,7 +95,7 @@ TEST_CASE("a throttled source is logged without a count")
 	dataplane::append(batch, {{.source = model::to_abi(ipv4(0x0a000002)),
 				   .kind = NW_EVENT_throttled,
 				   .verdict = NW_VERDICT_dropped_poller_busy}});
-	logging.traffic.on_batch(batch);
+	logging.on_batch(batch);
 	logging.flush();
 	const std::string line = SystemFiles().read(directory / "log").value();
 	CHECK(line.find(R"("throttled","verdict":"dropped_poller_busy","source_address":"10.0.0.2","rule)") !=
@@ -100,7 +114,7 @@ TEST_CASE("records per CPU-second" * doctest::skip())
 				 .address = collector.settings.address});
 		const std::clock_t start = std::clock();
 		for (int round = 0; round < 20; round++) {
-			logging.traffic.on_batch(batch);
+			logging.on_batch(batch);
 			logging.flush();
 		}
 		const OutputStatus status = logging.router.outputs[0].status();
