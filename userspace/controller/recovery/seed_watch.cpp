@@ -74,16 +74,14 @@ std::optional<SeenSeed> find_foreign_seed(const std::vector<std::string> &seeds,
 	return std::nullopt;
 }
 
-SeedWatch::SeedWatch(Dependencies deps) : deps_(std::move(deps)), thread_([this] { run(); }) {}
+SeedWatch::SeedWatch(Dependencies deps) : deps_(std::move(deps))
+{
+	thread_.start(period, [this] { probe_if_due(); });
+}
 
 SeedWatch::~SeedWatch()
 {
-	{
-		const std::lock_guard lock(mutex_);
-		is_stopping_ = true;
-	}
-	changed_.notify_all();
-	thread_.join();
+	is_stopping_ = true;
 }
 
 SeedMismatch SeedWatch::mismatch() const
@@ -92,32 +90,26 @@ SeedMismatch SeedWatch::mismatch() const
 	return mismatch_;
 }
 
-bool SeedWatch::is_stopping() const
+void SeedWatch::probe_if_due()
 {
+	if (SystemClock().now() < due_)
+		return;
+	bool is_known = false;
+	OwnCluster own = deps_.own();
+	const auto foreign_seed = find_foreign_seed(
+		deps_.seeds(), own, [&](const std::string &listener) -> Result<cluster::NodeSubject> {
+			if (is_stopping_)
+				return fail(ErrorKind::unavailable, "stopped");
+			auto member = deps_.probe(listener);
+			is_known = is_known || member;
+			return member;
+		});
+	if (foreign_seed && own.is_alone)
+		own.made = deps_.made();
+	if (is_known && !foreign_seed)
+		due_ = SystemClock().now() + slow_period;
 	const std::lock_guard lock(mutex_);
-	return is_stopping_;
-}
-
-void SeedWatch::run()
-{
-	while (!is_stopping()) {
-		bool is_known = false;
-		OwnCluster own = deps_.own();
-		const auto foreign_seed = find_foreign_seed(
-			deps_.seeds(), own, [&](const std::string &listener) -> Result<cluster::NodeSubject> {
-				if (is_stopping())
-					return fail(ErrorKind::unavailable, "stopped");
-				auto member = deps_.probe(listener);
-				is_known = is_known || member;
-				return member;
-			});
-		if (foreign_seed && own.is_alone)
-			own.made = deps_.made();
-		const bool is_calm = is_known && !foreign_seed;
-		std::unique_lock lock(mutex_);
-		mismatch_ = foreign_seed ? compare_with_seed(own, *foreign_seed) : SeedMismatch{};
-		changed_.wait_for(lock, is_calm ? slow_period : period, [this] { return is_stopping_; });
-	}
+	mismatch_ = foreign_seed ? compare_with_seed(own, *foreign_seed) : SeedMismatch{};
 }
 
 } // namespace neuwerk::daemon

@@ -2,17 +2,15 @@
 // intended one.
 #pragma once
 
-#include "base/clock.h"
+#include "base/loop_thread.h"
 #include "cluster/enrolment/enrolment.h"
 
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
 #include <functional>
 #include <mutex>
 #include <optional>
 #include <string>
-#include <thread>
 #include <vector>
 
 namespace neuwerk::daemon {
@@ -73,15 +71,14 @@ public:
 	[[nodiscard]] SeedMismatch mismatch() const; // as of the last probe
 
 private:
-	void run();
-	[[nodiscard]] bool is_stopping() const;
+	void probe_if_due();
 
 	const Dependencies deps_;
 	mutable std::mutex mutex_;
-	std::condition_variable changed_;
 	SeedMismatch mismatch_;
-	bool is_stopping_ = false;
-	std::thread thread_;
+	std::atomic<bool> is_stopping_ = false;
+	Instant due_{};
+	LoopThread thread_; // last: it uses the rest
 };
 
 } // namespace neuwerk::daemon

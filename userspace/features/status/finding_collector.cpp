@@ -31,33 +31,22 @@ FindingCollector::~FindingCollector()
 
 void FindingCollector::start()
 {
-	thread_ = std::thread([this] { run(); });
+	thread_.emplace().start(period, [this] { tick(false); });
 }
 
 void FindingCollector::stop()
 {
-	{
-		const std::scoped_lock lock(mutex_);
-		stopping_ = true;
-	}
-	stopped_.notify_all();
-	if (thread_.joinable())
-		thread_.join();
+	if (!thread_)
+		return;
+	thread_.reset();
+	tick(true);
 }
 
-void FindingCollector::run()
+void FindingCollector::tick(bool is_last)
 {
-	std::unique_lock lock(mutex_);
-	for (;;) {
-		const bool is_last = stopped_.wait_for(lock, period, [this] { return stopping_; });
-		lock.unlock();
-		round();
-		if (deps_.traffic)
-			deps_.traffic->tick(is_last);
-		lock.lock();
-		if (is_last)
-			return;
-	}
+	round();
+	if (deps_.traffic)
+		deps_.traffic->tick(is_last);
 }
 
 void FindingCollector::round()

@@ -1,16 +1,14 @@
 // Publishes XDP's denial counts once a second, and passes traffic events and open flows to the findings.
 #pragma once
 
+#include "base/loop_thread.h"
 #include "controller/policy/policy_controller.h"
 #include "controller/supervision/poller_client.h"
 #include "telemetry/findings/observe.h"
 #include "telemetry/traffic/traffic_decoder.h"
 
 #include <atomic>
-#include <condition_variable>
-#include <mutex>
 #include <string>
-#include <thread>
 
 namespace neuwerk::daemon {
 
@@ -44,15 +42,12 @@ public:
 	}
 
 private:
-	void run();
+	void tick(bool is_last);
 
 	Dependencies deps_;
-	std::mutex mutex_;
-	std::condition_variable stopped_;
-	bool stopping_ = false; // under mutex_
 	std::string last_error_;
 	std::atomic<std::uint64_t> uncounted_packets_ = 0;
-	std::thread thread_;
+	std::optional<LoopThread> thread_;
 	telemetry::Subscriptions subscriptions_;
 };
 
