@@ -38,14 +38,6 @@ std::int64_t renewal_due_s(const crypto::CertificateFacts &facts)
 	return validity.from_s + (validity.until_s - validity.from_s) * 2 / 3 * permille / 1000;
 }
 
-CertificateHealth health_of(const crypto::CertificateFacts &facts, std::int64_t now_s)
-{
-	if (now_s > facts.leaf.validity.until_s)
-		return CertificateHealth::expired;
-	return now_s > facts.leaf.validity.until_s - expiry_warning_s ? CertificateHealth::expires_soon
-								      : CertificateHealth::good;
-}
-
 Result<Renewal> plan_renewal(const crypto::Issued &ca, const crypto::CertificateFacts &peer,
 			     const state::Record &record, bool is_revoked, std::string_view csr,
 			     std::int64_t now_s, std::int64_t life_s)

@@ -20,8 +20,6 @@ namespace neuwerk::cluster {
 
 // A certificate counts as expiring soon from 14 days before its end.
 inline constexpr std::int64_t expiry_warning_s = std::int64_t{14} * 86'400;
-enum class CertificateHealth { good, expires_soon, expired };
-[[nodiscard]] CertificateHealth health_of(const crypto::CertificateFacts &facts, std::int64_t now_s);
 
 // Whether peers accept the certificate from a server at this endpoint ("host:port").
 [[nodiscard]] bool is_named_by(const crypto::CertificateFacts &certificate, std::string_view endpoint);

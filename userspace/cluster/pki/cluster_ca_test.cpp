@@ -14,6 +14,16 @@ namespace {
 constexpr std::int64_t now_s = test_now_ms / 1000;
 constexpr std::int64_t day_s = 86'400;
 
+enum class CertificateHealth { good, expires_soon, expired };
+
+CertificateHealth health_of(const crypto::CertificateFacts &facts, std::int64_t now_s)
+{
+	if (now_s > facts.leaf.validity.until_s)
+		return CertificateHealth::expired;
+	return now_s > facts.leaf.validity.until_s - expiry_warning_s ? CertificateHealth::expires_soon
+								      : CertificateHealth::good;
+}
+
 struct EnrolledNode {
 	TestCluster cluster;
 	Joiner joiner = TestCluster::joiner();

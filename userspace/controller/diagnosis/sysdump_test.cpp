@@ -2,7 +2,7 @@
 #include "controller/diagnosis/sysdump.h"
 
 #include "controller/diagnosis/redaction.h"
-#include "telemetry/findings/archive.h"
+#include "telemetry/findings/test_archive.h"
 #include "store/state/temporary_store.h"
 
 #include <boost/json.hpp>

@@ -7,7 +7,7 @@
 #include "features/status/fake_reports.h"
 #include "base/text.h"
 #include "controller/modes/raft/cluster_routes.h"
-#include "telemetry/findings/archive.h"
+#include "telemetry/findings/test_archive.h"
 #include "features/status/cluster_info_routes.h"
 
 #include <chrono>

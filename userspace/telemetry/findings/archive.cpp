@@ -12,18 +12,10 @@ namespace neuwerk::observe {
 
 namespace {
 
-constexpr std::size_t block_bytes = 64 << 10;
-
 struct FreeWriter {
 	void operator()(archive *writer) const
 	{
 		archive_write_free(writer);
-	}
-};
-struct FreeReader {
-	void operator()(archive *reader) const
-	{
-		archive_read_free(reader);
 	}
 };
 struct FreeEntry {
@@ -72,33 +64,6 @@ Result<std::string> tar_gz(const std::vector<ArchiveEntry> &entries, std::int64_
 	if (archive_write_close(raw) != ARCHIVE_OK)
 		return tl::unexpected(failure(raw, "end"));
 	return out;
-}
-
-Result<std::vector<ArchiveEntry>> read_tar_gz(std::string_view bytes)
-{
-	const std::unique_ptr<archive, FreeReader> reader(archive_read_new());
-	archive *raw = reader.get();
-	archive_read_support_format_tar(raw);
-	archive_read_support_filter_gzip(raw);
-	if (archive_read_open_memory(raw, bytes.data(), bytes.size()) != ARCHIVE_OK)
-		return fail(ErrorKind::corrupt, failure(raw, "not a tar.gz").what);
-	std::vector<ArchiveEntry> entries;
-	for (;;) {
-		archive_entry *head = nullptr;
-		const int step = archive_read_next_header(raw, &head);
-		if (step == ARCHIVE_EOF)
-			return entries;
-		if (step != ARCHIVE_OK)
-			return fail(ErrorKind::corrupt, failure(raw, "next entry").what);
-		ArchiveEntry entry{archive_entry_pathname(head), {}};
-		std::string block(block_bytes, '\0');
-		la_ssize_t count = 0;
-		while ((count = archive_read_data(raw, block.data(), block.size())) > 0)
-			entry.content.append(block, 0, static_cast<std::size_t>(count));
-		if (count < 0)
-			return fail(ErrorKind::corrupt, failure(raw, entry.path).what);
-		entries.push_back(std::move(entry));
-	}
 }
 
 } // namespace neuwerk::observe

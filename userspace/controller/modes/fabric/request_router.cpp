@@ -111,11 +111,6 @@ std::vector<fabric::NodeId> RequestRouter::key_trusted_peers() const
 	return peers;
 }
 
-std::string RequestRouter::own_id() const
-{
-	return own_id_in(key_trusted_link());
-}
-
 std::vector<std::string> RequestRouter::peer_ids() const
 {
 	std::vector<std::string> ids;

@@ -45,7 +45,6 @@ public:
 	[[nodiscard]] api::Headers own_header() const;
 
 	// These four concern the members that trust the same shared key.
-	[[nodiscard]] std::string own_id() const;                // empty: this node trusts no key
 	[[nodiscard]] std::vector<std::string> peer_ids() const; // of those that are up
 	// Returns that member's unfiltered response. Returns nullopt if the caller must handle the request
 	// itself: the id names no peer that is up, or another member has routed the request here.
