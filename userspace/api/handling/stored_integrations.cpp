@@ -11,7 +11,7 @@ namespace neuwerk::api {
 
 Result<std::vector<Integration>> integrations(const state::Store &store)
 {
-	const auto records = store.list(key::integrations);
+	const auto records = store.list(records::key::integrations);
 	if (!records)
 		return tl::unexpected(records.error());
 	std::vector<Integration> all;
@@ -45,7 +45,7 @@ Result<FoundIntegration> find_integration(const state::Store &store, std::string
 
 Result<std::vector<SsoProvider>> sso_providers(const state::Store &store)
 {
-	const auto records = store.list(key::sso_providers);
+	const auto records = store.list(records::key::sso_providers);
 	if (!records)
 		return tl::unexpected(records.error());
 	std::vector<SsoProvider> all;
