@@ -128,7 +128,7 @@ bool SsoLogin::shares_records(const api::Services &services) const
 
 sso::Outcome<api::SsoEndpoints> SsoLogin::endpoints_of(const api::SsoProvider &provider)
 {
-	const std::string key = crypto::sha256(api::record_of(provider));
+	const std::string key = crypto::sha256(records::record_of(provider));
 	const Instant now = context_.clock.now();
 	std::unique_lock lock(mutex_);
 	std::erase_if(discoveries_, [&](const auto &entry) { return entry.second.expiry <= now; });

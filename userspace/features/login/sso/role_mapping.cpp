@@ -52,7 +52,7 @@ std::string_view why_unverified(const SsoProvider &provider, const Claims &claim
 	if (lower(claim_text(claims, "email")) != email)
 		return "email_verified applies only to the claim email";
 	// A former employee keeps a private Google account that was registered with a company address.
-	if (is_google(provider) && !find_claim(claims, "hd") && !email.ends_with("@gmail.com"))
+	if (api::is_google(provider) && !find_claim(claims, "hd") && !email.ends_with("@gmail.com"))
 		return "the account belongs to no Google Workspace (claim hd)";
 	return "";
 }
@@ -92,7 +92,7 @@ Outcome<std::string_view> role_of(const SsoProvider &provider, const Claims &cla
 		return is_in(provider.admin_email_domains) ? "admin" : "readonly";
 	if (!role.empty())
 		return role;
-	if (requires_mapping(provider))
+	if (api::requires_mapping(provider))
 		return refuse(403, "role_unmapped", "no matching role mapping for identity",
 			      displayed(claims));
 	return provider.default_role;
