@@ -128,7 +128,7 @@ bool SsoLogin::shares_records(const api::Services &services) const
 
 sso::Outcome<api::SsoEndpoints> SsoLogin::endpoints_of(const api::SsoProvider &provider)
 {
-	const std::string key = crypto::sha256(api::record_of(provider));
+	const std::string key = crypto::sha256(records::record_of(provider));
 	const Instant now = context_.clock.now();
 	std::unique_lock lock(mutex_);
 	std::erase_if(discoveries_, [&](const auto &entry) { return entry.second.expiry <= now; });
@@ -139,7 +139,7 @@ sso::Outcome<api::SsoEndpoints> SsoLogin::endpoints_of(const api::SsoProvider &p
 	if (!endpoints)
 		return refuse(400, "provider_config_invalid", endpoints.error().what);
 	lock.lock();
-	if (discoveries_.size() < api::sso_provider_limit_count)
+	if (discoveries_.size() < records::sso_provider_limit_count)
 		discoveries_[key] = {*endpoints, now + discovery_lifetime};
 	return *endpoints;
 }

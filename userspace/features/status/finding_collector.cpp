@@ -2,8 +2,6 @@
 #include "features/status/finding_collector.h"
 
 #include "base/log.h"
-#include "dataplane/events/events.h"
-#include "features/status/node_monitor.h"
 #include "features/status/traffic_recorder.h"
 #include "telemetry/events/traffic_events.h"
 
@@ -33,48 +31,30 @@ FindingCollector::~FindingCollector()
 
 void FindingCollector::start()
 {
-	thread_ = std::thread([this] { run(); });
+	thread_.emplace().start(period, [this] { tick(false); });
 }
 
 void FindingCollector::stop()
 {
-	{
-		const std::scoped_lock lock(mutex_);
-		stopping_ = true;
-	}
-	stopped_.notify_all();
-	if (thread_.joinable())
-		thread_.join();
+	if (!thread_)
+		return;
+	thread_.reset();
+	tick(true);
 }
 
-void FindingCollector::run()
+void FindingCollector::tick(bool is_last)
 {
-	std::unique_lock lock(mutex_);
-	for (;;) {
-		const bool is_last = stopped_.wait_for(lock, period, [this] { return stopping_; });
-		lock.unlock();
-		round();
-		if (deps_.traffic)
-			deps_.traffic->tick(is_last);
-		lock.lock();
-		if (is_last)
-			return;
-	}
+	round();
+	if (deps_.traffic)
+		deps_.traffic->tick(is_last);
 }
 
 void FindingCollector::round()
 {
-	const std::uint64_t overflow_packets =
-		deps_.enforcer.drain_denials([this](const nw_denial &denial, std::uint32_t packet_count) {
-			dataplane::TrafficEvent last;
-			deps_.events.publish([&] {
-				last = dataplane::event_of(denial);
-				name_event(last, deps_.generations);
-				return telemetry::DeniedPackets{denial, last, packet_count};
-			});
-		});
+	const std::uint64_t overflow_packets = deps_.enforcer.drain_denials(
+		std::bind_front(&telemetry::TrafficDecoder::add_denied, &deps_.decoder));
 	uncounted_packets_ += overflow_packets;
-	deps_.events.publish([&] { return telemetry::DenialRoundEnded{overflow_packets}; });
+	deps_.decoder.end_denial_round(overflow_packets);
 	v1::ListFlowsRequest question;
 	question.set_limit(observe::Observer::tapped_limit_count);
 	if (deps_.observer.is_tapped())
