@@ -191,6 +191,31 @@ TEST_CASE("an undocumented route is visible: its schema does not parse, its para
 	CHECK(put.at("security").as_array().size() == 2);
 }
 
+TEST_CASE("a response requires all but its optional properties, and a title makes a component")
+{
+	constexpr std::string_view body =
+		R"({"properties": {"a": {}, "b": {"items": {"title": "B", "properties": {"c": {}}}}}, "optional": ["a"]})";
+	Routes routes{
+		{.method = Method::put,
+		 .path = "/x",
+		 .access = Access::user,
+		 .reads = Reads::json_body,
+		 .documentation = {.tag = "Auth", .summary = "s", .request = "#Request", .response = body},
+		 .handle = {}}};
+	const std::vector<Schema> schemas{{"Request", R"({"properties": {"a": {}}})"}};
+	const json::value document = json::parse(openapi(routes, schemas));
+	CHECK(document.at_pointer("/paths/~1x/put/responses/200/content/application~1json/schema") ==
+	      json::parse(
+		      R"({"properties": {"a": {}, "b": {"items": {"$ref": "#/components/schemas/B"}}}, "required": ["b"]})"));
+	CHECK(document.at_pointer("/components/schemas") ==
+	      json::parse(
+		      R"({"Request": {"properties": {"a": {}}}, "B": {"properties": {"c": {}}, "required": ["c"]}})"));
+
+	routes.push_back(routes.front());
+	routes.back().documentation.response = R"({"title": "B", "properties": {"other": {}}})";
+	CHECK(json::parse(openapi(routes, schemas)).at_pointer("/components/schemas/B").is_null());
+}
+
 TEST_CASE("the DNS cache of a node without a proxy is empty")
 {
 	Table table;

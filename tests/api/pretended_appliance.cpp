@@ -193,7 +193,8 @@ Result<> PretendedAppliance::reset_policy(const std::string &id, const std::stri
 std::string PretendedAppliance::policy_status()
 {
 	const std::lock_guard lock(mutex_);
-	return text(R"({"revision":)", records_.size(), "}");
+	return text(R"({"revision":)", records_.size(), R"(,"generation":0,"enforced_revision":0,)",
+		    R"("enforced_since":null,"pending":null,"confirm":null,"last_error":null})");
 }
 
 Result<std::string> PretendedAppliance::explain(const std::string &)

@@ -1,6 +1,7 @@
 // The OpenAPI 3.1 document, printed from the table that serves.
 #include "api/all_routes.h"
 
+#include "api/schema_components.h"
 #include "api/schemas.h"
 #include "base/text.h"
 
@@ -133,12 +134,14 @@ void add_error(json::object &responses, std::string_view status, std::string_vie
 					 {"content", content("application/json", schema_of("#Error"))}};
 }
 
-json::object responses_of(const Route &route)
+json::object responses_of(const Route &route, json::object &components)
 {
 	const Documentation &about = route.documentation;
 	json::object success{{"description", about.summary}};
 	if (!about.response.empty())
-		success["content"] = content(about.response_type, schema_of(about.response));
+		success["content"] =
+			content(about.response_type,
+				expand_schema(schema_of(about.response), SchemaUse::response, components));
 	else if (about.response_type != "application/json")
 		success["content"] = content(about.response_type, json::object{{"type", "string"}});
 	json::object responses;
@@ -161,20 +164,43 @@ json::object responses_of(const Route &route)
 	return responses;
 }
 
-json::object operation_of(const Route &route)
+// Names the callers that the route admits, for the column of the route reference.
+std::string_view caller_of(const Route &route)
+{
+	switch (route.access) {
+	case Access::open:
+		return "anybody";
+	case Access::user:
+		return route.method == Method::get ? "any token" : "admin";
+	case Access::token:
+		return "any token";
+	case Access::admin:
+		return "admin";
+	case Access::view:
+		return "admin or cluster.view";
+	case Access::local:
+		return "local socket";
+	}
+	return "";
+}
+
+json::object operation_of(const Route &route, json::object &components)
 {
 	const Documentation &about = route.documentation;
 	json::object operation{{"operationId", operation_id(route)},
 			       {"tags", {about.tag}},
 			       {"summary", about.summary},
-			       {"responses", responses_of(route)}};
+			       {"x-caller", caller_of(route)},
+			       {"responses", responses_of(route, components)}};
 	if (json::array parameters = parameters_of(route); !parameters.empty())
 		operation["parameters"] = std::move(parameters);
 	if (!about.request.empty())
 		operation["requestBody"] = {
 			{"required", true},
-			{"content", content("application/json", schema_of(about.request))}};
-	if (route.access != Access::open)
+			{"content",
+			 content("application/json",
+				 expand_schema(schema_of(about.request), SchemaUse::request, components))}};
+	if (route.access != Access::open && route.access != Access::local)
 		operation["security"] = {{{"bearerAuth", json::array{}}}, {{"sessionCookie", json::array{}}}};
 	return operation;
 }
@@ -183,18 +209,24 @@ json::object operation_of(const Route &route)
 
 std::string openapi(const Routes &routes, const std::vector<Schema> &schemas)
 {
-	json::object paths;
+	json::object paths, local_paths, components;
+	for (const Schema &schema : schemas) {
+		const bool is_request =
+			std::ranges::any_of(routes, [reference = text('#', schema.name)](const Route &route) {
+				return route.documentation.request == reference;
+			});
+		json::value expanded =
+			expand_schema(schema_of(schema.json),
+				      is_request ? SchemaUse::request : SchemaUse::response, components);
+		components[schema.name] = with_notes(std::move(expanded));
+	}
 	for (const Route &route : routes) {
-		if (route.access == Access::local) // not reachable where the document is served
-			continue;
-		json::value &path = paths[route.path];
+		// Client generators read `paths`, and their clients cannot reach the Unix socket.
+		json::value &path = (route.access == Access::local ? local_paths : paths)[route.path];
 		if (!path.is_object())
 			path = json::object();
-		path.as_object()[method_key(route.method)] = operation_of(route);
+		path.as_object()[method_key(route.method)] = operation_of(route, components);
 	}
-	json::object components;
-	for (const Schema &schema : schemas)
-		components[schema.name] = with_notes(schema_of(schema.json));
 	json::array tag_list;
 	for (const std::string_view tag : tags)
 		tag_list.push_back(json::object{{"name", tag}});
@@ -203,6 +235,7 @@ std::string openapi(const Routes &routes, const std::vector<Schema> &schemas)
 		{"info", {{"title", "Neuwerk HTTP API"}, {"version", "0.1.0"}}},
 		{"tags", std::move(tag_list)},
 		{"paths", std::move(paths)},
+		{"x-unix-socket-paths", std::move(local_paths)},
 		{"components",
 		 {{"schemas", std::move(components)},
 		  {"securitySchemes",

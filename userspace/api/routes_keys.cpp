@@ -17,18 +17,18 @@ using identity::Identity;
 using identity::KeyInfo;
 
 constexpr std::string_view tag = "Auth";
-constexpr std::string_view key_schema = R"({"type": "object", "properties": {
+constexpr std::string_view key_schema = R"({"title": "SigningKey", "type": "object", "properties": {
 "kid": {"type": "string"}, "public_key": {"type": "string", "description": "32 bytes in base64"},
 "created_at": {"type": "string", "format": "date-time"}, "active": {"type": "boolean"},
-"signing": {"type": "boolean", "description": "new tokens are signed with it"}
-}, "required": ["kid", "public_key", "created_at", "active", "signing"]})";
-constexpr std::string_view keys_schema = R"({"type": "array", "items": {"type": "object"}})";
+"signing": {"type": "boolean", "description": "new tokens are signed with it"}}})";
+constexpr std::string_view keys_schema =
+	R"({"type": "array", "items": {"$ref": "#/components/schemas/SigningKey"}})";
 constexpr std::string_view request_schema = R"({"type": "object", "properties": {
 "sub": {"type": "string"}, "ttl": {"type": ["string", "null"], "description": "90, 30s, 15m, 12h, 7d"},
 "kid": {"type": ["string", "null"]}, "roles": {"type": ["array", "null"], "items": {"type": "string"}}
 }, "required": ["sub"]})";
 constexpr std::string_view token_schema =
-	R"({"type": "object", "properties": {"token": {"type": "string"}}, "required": ["token"]})";
+	R"({"type": "object", "properties": {"token": {"type": "string"}}})";
 
 json::value value_of(const KeyInfo &key)
 {

@@ -21,7 +21,7 @@ constexpr std::string_view tag = "Policies";
 constexpr std::string_view record_schema = R"({"type": "object", "properties": {
 "id": {"type": "string", "format": "uuid"}, "created_at": {"type": "string", "format": "date-time"},
 "name": {"type": "string"}, "mode": {"type": "string", "enum": ["disabled", "audit", "enforce"]},
-"policy": {"$ref": "#/components/schemas/Policy"}}, "required": ["id", "created_at", "mode", "policy"]})";
+"policy": {"$ref": "#/components/schemas/Policy"}}, "optional": ["name"]})";
 constexpr std::string_view write_schema = R"({"type": "object", "properties": {
 "mode": {"anyOf": [{"type": "string", "enum": ["disabled", "audit", "enforce"]}, {"type": "null"}]},
 "policy": {"$ref": "#/components/schemas/NamedPolicy"}}, "required": ["policy"]})";

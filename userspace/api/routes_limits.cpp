@@ -17,8 +17,7 @@ namespace {
 namespace json = boost::json;
 
 constexpr std::string_view schema = R"({"type": "array", "items": {"type": "object", "properties": {
-"name": {"type": "string"}, "value": {"type": "integer"}, "unit": {"type": "string"}, "what": {"type": "string"}
-}, "required": ["name", "value", "unit", "what"]}})";
+"name": {"type": "string"}, "value": {"type": "integer"}, "unit": {"type": "string"}, "what": {"type": "string"}}}})";
 
 struct Limit {
 	std::string_view name;

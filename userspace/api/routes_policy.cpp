@@ -24,9 +24,8 @@ constexpr std::string_view tag = "Policies";
 constexpr std::string_view written_schema = "#Policy";
 constexpr std::string_view review_schema = R"({"type": "object", "properties": {
 "warnings": {"type": "array", "items": {"type": "string"}},
-"not_enforceable": {"type": "array", "items": {"type": "string"}, "description": "what a write would refuse"}
-}, "required": ["warnings", "not_enforceable"]})";
-constexpr std::string_view question_schema = R"({"type": "object", "properties": {
+"not_enforceable": {"type": "array", "items": {"type": "string"}, "description": "what a write would refuse"}}})";
+constexpr std::string_view question_schema = R"({"title": "ExplainRequest", "type": "object", "properties": {
 "source": {"type": "string"}, "destination": {"type": "string", "description": "an address, a hostname or a URL"},
 "method": {"type": "string", "description": "for a URL; GET by default"},
 "headers": {"type": "object", "additionalProperties": {"type": "string"}, "description": "for a URL"},
@@ -34,51 +33,69 @@ constexpr std::string_view question_schema = R"({"type": "object", "properties":
 "source_port": {"type": "integer"}, "destination_port": {"type": "integer"},
 "icmp_type": {"type": "integer"}, "icmp_code": {"type": "integer"}
 }, "required": ["source", "destination"]})";
-constexpr std::string_view explanation_schema = R"({"type": "object", "properties": {
+constexpr std::string_view explanation_schema = R"({"title": "PacketExplanation", "type": "object", "properties": {
 "verdict": {"type": "string"}, "why": {"type": "string"}, "allowed": {"type": "boolean"},
 "generation": {"type": "integer"}, "revision": {"type": "integer"}, "group": {"type": "string"},
 "rule": {"type": "string"}, "mode": {"type": "string"}, "audit": {"type": "string"},
-"policy_allows": {"type": "boolean", "description": "without allowed: something else than the policy drops the packet, see why"},
+"policy_allows": {"type": "boolean", "description": "if this is true and allowed is false, why names what else drops the packet"},
 "rejected": {"type": "boolean", "description": "present if the client gets a TCP reset or an ICMP error"},
 "forward_to": {"type": "string", "description": "the inside address and port that a port forward chooses"},
-"dns": {"type": "object", "description": "for a hostname: the response, why, and the address that was evaluated"},
-"inspection": {"type": "object", "description": "if a TLS or HTTP rule applies: intercepted, needs_certificate, needs_response, reason"},
-"block": {"type": "object", "description": "the temporary block that drops the packet: network, since, until, by, reason"},
-"sets": {"type": "array", "description": "the entries by which the packet is in a set of that group or rule: set, side, entry, origin, expires", "items": {"type": "object"}},
-"hint": {"type": "string"},
+"dns": {"type": "object", "description": "present for a hostname", "properties": {"response": {"type": "string"},
+"why": {"type": "string"}, "address": {"type": "string", "description": "the one that was evaluated; empty without any"}}},
+"inspection": {"type": "object", "description": "present if a TLS or HTTP rule applies", "properties": {"intercepted": {"type": "boolean"},
+"needs_certificate": {"type": "boolean"}, "needs_response": {"type": "boolean"}, "reason": {"type": "string"}}},
+"block": {"type": "object", "description": "the temporary block that drops the packet", "properties": {"network": {"type": "string"},
+"since": {"type": "string"}, "until": {"type": "string"}, "by": {"type": "string"}, "reason": {"type": "string"}}},
+"sets": {"type": "array", "description": "the entries by which the packet is in a set of that group or rule", "items": {
+"title": "SetMatch", "type": "object", "properties": {"set": {"type": "string", "description": "empty for a threat feed or a Kubernetes source"},
+"side": {"type": "string", "enum": ["source", "destination"]}, "entry": {"type": "string"}, "origin": {"type": "string"}, "expires": {"type": ["string", "null"]}}}},
+"grants": {"type": "array", "items": {"$ref": "#/components/schemas/DnsGrant"}}, "hint": {"type": "string"},
 "expired_grants": {"type": "array", "items": {"$ref": "#/components/schemas/DnsGrant"}},
 "ingress": {"type": "string"}, "egress": {"type": "string"}, "gateway": {"type": "string"},
-"external_address": {"type": "string", "description": "what the outside sees"}}})";
+"external_address": {"type": "string", "description": "the source address after SNAT; empty if it is not translated"}},
+"optional": ["rejected", "forward_to", "dns", "inspection", "block", "sets", "hint", "expired_grants"]})";
 constexpr std::string_view pair_schema = R"({"description": "two documents or revisions; or one document, which is compared with ?revision=, else with the current policy", "type": "object", "properties": {
 "from": {"type": ["object", "string", "integer", "null"]}, "to": {"type": ["object", "string", "integer", "null"]}}})";
-constexpr std::string_view difference_schema = R"({"type": "object", "properties": {
+constexpr std::string_view difference_schema = R"({"title": "PolicyDifference", "type": "object", "properties": {
 "equivalent": {"type": "boolean", "description": "no packet is treated differently"},
 "complete": {"type": "boolean", "description": "false: there may be more examples"},
 "default_policy_changed": {"type": "boolean"}, "groups": {"type": "object"}, "rules": {"type": "object"},
-"fields": {"type": "array", "description": "what changed inside rules and groups; null: not there", "items": {"type": "object",
+"fields": {"type": "array", "description": "what changed inside rules and groups; null: not there", "items": {"title": "FieldChange", "type": "object",
 "properties": {"path": {"type": "string"}, "field": {"type": "string"}, "from": {}, "to": {}}}},
 "opens": {"type": "integer", "description": "pairs of rules, before and now, between which packets begin to pass; 1000 with closes at most"},
 "closes": {"type": "integer", "description": "the same for packets that cease to pass"},
-"closes_everything": {"type": "boolean", "description": "something passes before, nothing now"},
-"flows": {"type": ["object", "null"], "description": "of this node, today; null: unknown", "properties": {
-"active": {"type": "integer"}, "judged": {"type": "integer", "description": "at most 100000 of them, within a second"},
-"ending": {"type": "integer", "description": "of those judged"}}},
-"ending_flows": {"type": "array", "description": "up to 20 of the flows that would end", "items": {"type": "object"}},
-"examples": {"type": "array", "description": "packet, from and to; they may also differ only in rejected or forward_to", "items": {"type": "object"}}}})";
-constexpr std::string_view tests_schema = R"({"type": "object", "properties": {"passed": {"type": "boolean"},
+"closes_everything": {"type": "boolean", "description": "the old policy allows some packets, and the new one allows none"},
+"flows": {"type": ["object", "null"], "description": "the open flows of this node; null if they are unknown", "properties": {
+"active": {"type": "integer"}, "judged": {"type": "integer", "description": "the flows that were evaluated: at most 100000, for at most one second"},
+"ending": {"type": "integer", "description": "the evaluated flows that would end"}}},
+"ending_flows": {"type": "array", "description": "up to 20 of the flows that would end", "items": {
+"title": "ExamplePacket", "type": "object", "properties": {"source": {"type": "string"}, "destination": {"type": "string"}, "protocol": {"type": "string"},
+"source_port": {"type": "integer"}, "destination_port": {"type": "integer"}, "icmp_type": {"type": "integer"}, "icmp_code": {"type": "integer"},
+"hostname": {"type": "string"}, "inbound": {"type": "boolean"}, "any_external_address": {"type": "boolean"}},
+"optional": ["hostname", "inbound", "any_external_address"]}},
+"examples": {"type": "array", "description": "from and to may also differ only in rejected or forward_to", "items": {"type": "object",
+"properties": {"packet": {"$ref": "#/components/schemas/ExamplePacket"}, "to": {"$ref": "#/components/schemas/PacketOutcome"},
+"from": {"title": "PacketOutcome", "type": "object", "properties": {"allowed": {"type": "boolean"}, "verdict": {"type": "string"}, "group": {"type": "string"},
+"rule": {"type": "string"}, "match": {"type": ["object", "null"]}, "rejected": {"type": "boolean"}, "forward_to": {"type": "string"}},
+"optional": ["rejected", "forward_to"]}}}}}})";
+constexpr std::string_view tests_schema = R"({"title": "PolicyTestRun", "type": "object", "properties": {"passed": {"type": "boolean"},
 "tests": {"type": "array", "items": {"type": "object", "properties": {"name": {"type": "string"},
-"passed": {"type": "boolean"}, "detail": {"type": "string"}}}}}})";
+"passed": {"type": "boolean"}, "detail": {"type": "string"}, "allowed": {"type": "boolean"}, "verdict": {"type": "string"}, "group": {"type": "string"},
+"rule": {"type": "string"}, "rejected": {"type": "boolean"}, "forward_to": {"type": "string"}}, "optional": ["rejected", "forward_to"]}}}})";
 constexpr std::string_view rollback_schema = R"({"type": "object", "properties": {
 "revision": {"type": "integer"}, "message": {"type": ["string", "null"]}}, "required": ["revision"]})";
-constexpr std::string_view status_schema = R"({"type": "object", "properties": {"revision": {"type": "integer"},
+constexpr std::string_view status_schema = R"({"title": "PolicyStatus", "type": "object", "properties": {"revision": {"type": "integer"},
 "generation": {"type": "integer"}, "enforced_revision": {"type": "integer"},
 "enforced_since": {"type": ["string", "null"], "format": "date-time"}, "pending": {"type": ["object", "null"]},
 "unreached": {"type": "array", "items": {"type": "string"}, "description": "nodes that lack this confirmation"},
-"confirm": {"type": ["object", "null"]}, "last_error": {"type": ["string", "null"]}}})";
-constexpr std::string_view record_schema = R"({"type": "object", "properties": {"revision": {"type": "integer"},
+"confirm": {"anyOf": [{"title": "UnconfirmedRevision", "type": "object", "properties": {"revision": {"type": "integer"},
+"previous_revision": {"type": "integer"}, "deadline": {"type": "string", "format": "date-time"}}}, {"type": "null"}]},
+"last_error": {"type": ["string", "null"]}}, "optional": ["unreached"]})";
+constexpr std::string_view record_schema = R"({"title": "PolicyRevision", "type": "object", "properties": {"revision": {"type": "integer"},
 "time": {"type": "string", "format": "date-time"}, "author": {"type": "string"}, "message": {"type": "string"},
-"source": {"type": "string"}, "name": {"type": ["string", "null"]}, "mode": {"type": "string"}}})";
-constexpr std::string_view history_schema = R"({"type": "array", "items": {"type": "object"}})";
+"source": {"type": "string"}, "name": {"type": ["string", "null"]}, "mode": {"type": "string"},
+"document": {"type": "object", "description": "absent in the list of revisions"}}, "optional": ["document"]})";
+constexpr std::string_view history_schema = R"({"type": "array", "items": {"$ref": "#/components/schemas/PolicyRevision"}})";
 // clang-format on
 
 json::object object_of(const PolicyRecord &record)

@@ -1,6 +1,7 @@
 // The schemas that several routes of the API share, as OpenAPI components.
 //
-// A schema that one route alone needs may stand with that route. Grouped by noun.
+// A schema that one route alone needs may stand with that route. Grouped by noun. A request lists its
+// `required` properties, and a response its `optional` ones (schema_components.h).
 #include "api/schemas.h"
 #include "policy/policy.h"
 
@@ -16,13 +17,12 @@ std::vector<Schema> all_schemas()
 "reason": {"type": "string", "description": "the code of a refused SSO login"},
 "claims": {"type": "object", "description": "the claims of a refused SSO login"},
 "Success": {"type": "boolean", "description": "with Error and Timestamp, only from /reload and /api/v1/config"}
-}, "required": ["error"]})"},
+}, "optional": ["Error", "Timestamp", "reason", "claims", "Success"]})"},
 		{"ServiceAccount", R"({"type": "object", "properties": {
 "id": {"type": "string", "format": "uuid"}, "name": {"type": "string"},
 "description": {"type": ["string", "null"]}, "created_at": {"type": "string", "format": "date-time"},
 "created_by": {"type": "string"}, "role": {"type": "string", "enum": ["readonly", "admin"]},
-"status": {"type": "string", "enum": ["active", "disabled"]}
-}, "required": ["id", "name", "description", "created_at", "created_by", "role", "status"]})"},
+"status": {"type": "string", "enum": ["active", "disabled"]}}})"},
 		{"ServiceAccounts",
 		 R"({"type": "array", "items": {"$ref": "#/components/schemas/ServiceAccount"}})"},
 		{"ServiceAccountFields", R"({"type": "object", "properties": {
@@ -34,9 +34,7 @@ std::vector<Schema> all_schemas()
 "created_by": {"type": "string"}, "expires_at": {"type": ["string", "null"], "format": "date-time"},
 "revoked_at": {"type": ["string", "null"], "format": "date-time"},
 "last_used_at": {"type": ["string", "null"], "format": "date-time", "description": "up to 60 s late"},
-"kid": {"type": "string"}, "role": {"type": "string", "enum": ["readonly", "admin"]}, "status": {"type": "string", "enum": ["active", "revoked"]}
-}, "required": ["id", "service_account_id", "name", "created_at", "created_by", "expires_at", "revoked_at",
-"last_used_at", "kid", "role", "status"]})"},
+"kid": {"type": "string"}, "role": {"type": "string", "enum": ["readonly", "admin"]}, "status": {"type": "string", "enum": ["active", "revoked"]}}})"},
 		{"ServiceAccountTokens",
 		 R"({"type": "array", "items": {"$ref": "#/components/schemas/ServiceAccountToken"}})"},
 		{"ServiceAccountTokenFields", R"({"type": "object", "properties": {
@@ -45,15 +43,13 @@ std::vector<Schema> all_schemas()
 "eternal": {"type": ["boolean", "null"]}, "role": {"anyOf": [{"type": "string", "enum": ["readonly", "admin"]}, {"type": "null"}]}
 }})"},
 		{"MintedServiceAccountToken", R"({"type": "object", "properties": {
-"token": {"type": "string"}, "token_meta": {"$ref": "#/components/schemas/ServiceAccountToken"}
-}, "required": ["token", "token_meta"]})"},
+"token": {"type": "string"}, "token_meta": {"$ref": "#/components/schemas/ServiceAccountToken"}}})"},
 		{"Integration", R"({"type": "object", "properties": {
 "id": {"type": "string", "format": "uuid"}, "created_at": {"type": "string", "format": "date-time"},
 "name": {"type": "string"}, "kind": {"type": "string", "enum": ["kubernetes"]}, "api_server_url": {"type": "string"},
 "ca_cert_pem": {"type": "string"}, "auth_type": {"type": "string", "enum": ["service_account_token"]},
 "token_configured": {"type": "boolean"}, "token_expires_at": {"type": "string", "format": "date-time", "description": "absent if the token names no end"}
-}, "required": ["id", "created_at", "name", "kind", "api_server_url", "ca_cert_pem", "auth_type",
-"token_configured"]})"},
+}, "optional": ["token_expires_at"]})"},
 		{"IntegrationCreate", R"({"type": "object", "properties": {
 "name": {"type": "string", "pattern": "\\S"}, "kind": {"type": "string", "pattern": "^\\s*[Kk][Uu][Bb][Ee][Rr][Nn][Ee][Tt][Ee][Ss]\\s*$", "examples": ["kubernetes"]},
 "api_server_url": {"type": "string", "pattern": "^\\s*[Hh][Tt][Tt][Pp][Ss]?://\\S", "description": "https, or http to this machine"},
@@ -67,30 +63,25 @@ std::vector<Schema> all_schemas()
 }, "required": ["api_server_url", "ca_cert_pem", "service_account_token"]})"},
 		{"PerformanceMode", R"({"type": "object", "properties": {
 "enabled": {"type": "boolean"},
-"source": {"anyOf": [{"type": "string", "enum": ["local", "cluster"]}, {"type": "null"}], "description": "null until it is set"}
-}, "required": ["enabled", "source"]})"},
+"source": {"anyOf": [{"type": "string", "enum": ["local", "cluster"]}, {"type": "null"}], "description": "null until it is set"}}})"},
 		{"PerformanceModeUpdate", R"({"type": "object", "properties": {
 "enabled": {"type": "boolean"}
 }, "required": ["enabled"]})"},
 		{"ThreatFeedSettings", R"({"type": "object", "properties": {
-"enabled": {"type": "boolean"}, "refresh_interval_secs": {"type": "integer"}
-}, "required": ["enabled", "refresh_interval_secs"]})"},
+"enabled": {"type": "boolean"}, "refresh_interval_secs": {"type": "integer"}}})"},
 		{"ThreatIntelSettings", R"({"type": "object", "properties": {
 "enabled": {"type": "boolean"}, "alert_threshold": {"type": "string", "enum": ["low", "medium", "high", "critical"]},
 "baseline_feeds": {"type": "object", "properties": {
 "threatfox": {"$ref": "#/components/schemas/ThreatFeedSettings"},
 "urlhaus": {"$ref": "#/components/schemas/ThreatFeedSettings"},
-"spamhaus_drop": {"$ref": "#/components/schemas/ThreatFeedSettings"}
-}, "required": ["threatfox", "urlhaus", "spamhaus_drop"]},
-"remote_enrichment": {"type": "object", "properties": {"enabled": {"type": "boolean"}}, "required": ["enabled"]},
-"source": {"anyOf": [{"type": "string", "enum": ["local", "cluster"]}, {"type": "null"}], "description": "null until it is set"}
-}, "required": ["enabled", "alert_threshold", "baseline_feeds", "remote_enrichment", "source"]})"},
+"spamhaus_drop": {"$ref": "#/components/schemas/ThreatFeedSettings"}}},
+"remote_enrichment": {"type": "object", "properties": {"enabled": {"type": "boolean"}}},
+"source": {"anyOf": [{"type": "string", "enum": ["local", "cluster"]}, {"type": "null"}], "description": "null until it is set"}}})"},
 		{"ThreatIntelSettingsUpdate", R"({"type": "object", "properties": {
 "enabled": {"type": ["boolean", "null"]}, "alert_threshold": {"anyOf": [{"type": "string", "enum": ["low", "medium", "high", "critical"]}, {"type": "null"}]}
 }})"},
 		{"NodeError", R"({"type": "object", "properties": {
-"node_id": {"type": "string", "description": "decimal"}, "error": {"type": "string"}
-}, "required": ["node_id", "error"]})"},
+"node_id": {"type": "string", "description": "decimal"}, "error": {"type": "string"}}})"},
 		{"ThreatFinding", R"({"type": "object", "properties": {
 "indicator": {"type": "string"}, "indicator_type": {"type": "string", "enum": ["hostname", "ip"]},
 "observation_layer": {"type": "string", "enum": ["dns", "tls", "l4"]},
@@ -98,61 +89,54 @@ std::vector<Schema> all_schemas()
 "severity": {"type": "string", "enum": ["low", "medium", "high", "critical"]}, "first_seen": {"type": "integer"},
 "last_seen": {"type": "integer"}, "count": {"type": "integer"}, "alertable": {"type": "boolean"}, "confidence": {"type": "integer"},
 "feed_hits": {"type": "array", "items": {"type": "object", "properties": {"feed": {"type": "string"}, "severity": {"type": "string"},
-"entry": {"type": "string"}, "confidence": {"type": "integer"}, "tags": {"type": "array", "items": {"type": "string"}}}}},
+"entry": {"type": "string"}, "confidence": {"type": "integer"}, "tags": {"type": "array", "items": {"type": "string"}}},
+"optional": ["entry", "confidence"]}},
 "sample_node_ids": {"type": "array", "items": {"type": "string"}}, "sample_src_ips": {"type": "array", "items": {"type": "string"}},
 "sample_workloads": {"type": "array", "items": {"type": "string"}}, "audit_links": {"type": "array", "items": {"type": "string"}},
 "enrichment_status": {"type": "string"}
-}, "required": ["indicator", "indicator_type", "observation_layer", "match_source", "source_group",
-"severity", "first_seen", "last_seen", "count", "alertable"]})"},
+}, "optional": ["confidence", "sample_node_ids", "sample_src_ips", "sample_workloads", "audit_links", "enrichment_status"]})"},
 		{"ThreatFindings", R"({"type": "object", "properties": {
 "items": {"type": "array", "items": {"$ref": "#/components/schemas/ThreatFinding"}},
 "partial": {"type": "boolean"},
 "node_errors": {"type": "array", "items": {"$ref": "#/components/schemas/NodeError"}},
 "nodes_queried": {"type": "integer"}, "nodes_responded": {"type": "integer"},
-"disabled": {"type": "boolean"}
-}, "required": ["items", "partial", "node_errors", "nodes_queried", "nodes_responded", "disabled"]})"},
+"disabled": {"type": "boolean"}}})"},
 		{"ThreatSilence", R"({"type": "object", "properties": {
 "id": {"type": "string", "format": "uuid"}, "kind": {"type": "string", "enum": ["exact", "hostname_regex"]},
 "indicator_type": {"anyOf": [{"type": "string", "enum": ["hostname", "ip"]}, {"type": "null"}]}, "value": {"type": "string"},
 "reason": {"type": ["string", "null"]},
 "created_at": {"type": "integer", "description": "Unix seconds"},
-"created_by": {"type": ["string", "null"]}
-}, "required": ["id", "kind", "indicator_type", "value", "reason", "created_at", "created_by"]})"},
+"created_by": {"type": "string"}}})"},
 		{"ThreatSilences", R"({"type": "object", "properties": {
-"items": {"type": "array", "items": {"$ref": "#/components/schemas/ThreatSilence"}}
-}, "required": ["items"]})"},
+"items": {"type": "array", "items": {"$ref": "#/components/schemas/ThreatSilence"}}}})"},
 		{"ThreatSilenceCreate", R"({"type": "object", "properties": {
 "kind": {"type": "string", "enum": ["exact", "hostname_regex"]},
 "indicator_type": {"anyOf": [{"type": "string", "enum": ["hostname", "ip"]}, {"type": "null"}], "description": "required for exact"},
 "value": {"type": "string", "pattern": "\\S"}, "reason": {"type": ["string", "null"]}
 }, "required": ["kind", "value"]})"},
 		{"ThreatFeedCounts", R"({"type": "object", "properties": {
-"hostname": {"type": "integer"}, "ip": {"type": "integer"}
-}, "required": ["hostname", "ip"]})"},
+"hostname": {"type": "integer"}, "ip": {"type": "integer"}}})"},
 		{"ThreatFeed", R"({"type": "object", "properties": {
 "feed": {"type": "string"}, "enabled": {"type": "boolean", "description": "whether the feed was added"},
 "snapshot_age_seconds": {"type": "integer"}, "last_refresh_started_at": {"type": "integer"}, "last_refresh_completed_at": {"type": "integer"},
 "last_successful_refresh_at": {"type": "integer"}, "last_refresh_outcome": {"type": "string", "enum": ["success", "failed", "skipped"]},
 "indicator_counts": {"$ref": "#/components/schemas/ThreatFeedCounts"}
-}, "required": ["feed", "enabled", "indicator_counts"]})"},
+}, "optional": ["snapshot_age_seconds", "last_refresh_started_at", "last_refresh_completed_at", "last_successful_refresh_at", "last_refresh_outcome"]})"},
 		{"ThreatFeedStatus", R"({"type": "object", "properties": {
 "snapshot_version": {"type": "integer"}, "snapshot_generated_at": {"type": "integer"},
 "last_refresh_started_at": {"type": "integer"}, "last_refresh_completed_at": {"type": "integer"},
 "last_successful_refresh_at": {"type": "integer"}, "last_refresh_outcome": {"type": "string", "enum": ["success", "failed", "skipped"]},
 "feeds": {"type": "array", "items": {"$ref": "#/components/schemas/ThreatFeed"}},
 "disabled": {"type": "boolean"}
-}, "required": ["snapshot_version", "feeds", "disabled"]})"},
+}, "optional": ["snapshot_generated_at", "last_refresh_started_at", "last_refresh_completed_at", "last_successful_refresh_at", "last_refresh_outcome"]})"},
 		{"ClusterMember", R"({"type": "object", "properties": {
 "node_id": {"type": "string", "description": "node id, decimal"}, "raft_id": {"type": "string"},
 "addr": {"type": "string"}, "role": {"type": "string", "enum": ["leader", "follower", "learner"]}, "is_voter": {"type": "boolean"},
 "cloud_status": {"type": "string", "enum": ["unknown", "missing_from_discovery"]},
 "drain_state": {"type": ["string", "null"]}, "termination_event_id": {"type": ["string", "null"]},
-"auto_evict_reason": {"type": ["string", "null"]}
-}, "required": ["node_id", "raft_id", "addr", "role", "is_voter", "cloud_status", "drain_state",
-"termination_event_id", "auto_evict_reason"]})"},
+"auto_evict_reason": {"type": ["string", "null"]}}})"},
 		{"ClusterMembers", R"({"type": "object", "properties": {
-"members": {"type": "array", "items": {"$ref": "#/components/schemas/ClusterMember"}}
-}, "required": ["members"]})"},
+"members": {"type": "array", "items": {"$ref": "#/components/schemas/ClusterMember"}}}})"},
 		{"ClusterInfo", R"({"type": "object", "properties": {
 "generated_at": {"type": "string", "format": "date-time"},
 "cluster_id": {"type": "string", "format": "uuid"}, "epoch": {"type": "integer"},
@@ -167,10 +151,11 @@ std::vector<Schema> all_schemas()
 "nodes": {"type": "array", "items": {"$ref": "#/components/schemas/ClusterInfoNode"}},
 "removed": {"type": "array", "items": {"type": "string", "format": "uuid"}, "description": "nodes that were members"},
 "warnings": {"type": "array", "items": {"type": "string"}},
-"external_url": {"type": "string", "description": "where clients reach this node"}
-}, "required": ["generated_at", "cluster_id", "epoch", "self", "is_leader", "leader", "term", "last_index",
-"commit_index", "applied_index", "voter_count", "quorum", "voters_connected", "ha", "policy_revision", "plan", "nodes",
-"removed", "warnings", "external_url"]})"},
+"external_url": {"type": "string", "description": "where clients reach this node"},
+"losses_survived": {"type": "integer", "description": "how many more voters can fail before writes stop"},
+"fabrics": {"type": "array", "items": {"$ref": "#/components/schemas/Fabric"}}, "pair": {"$ref": "#/components/schemas/Pair"},
+"records": {"$ref": "#/components/schemas/LeaderlessStatus"}
+}, "optional": ["fabrics", "pair", "records"]})"},
 		{"ClusterInfoNode", R"({"type": "object", "properties": {
 "node_id": {"type": "string", "description": "decimal"}, "uuid": {"type": "string", "format": "uuid"},
 "raft_id": {"type": "string"}, "endpoint": {"type": "string"},
@@ -187,16 +172,12 @@ std::vector<Schema> all_schemas()
 "certificate_expires_at": {"type": ["string", "null"], "format": "date-time"},
 "matched_index": {"type": ["integer", "null"], "description": "null: only the leader knows"},
 "lag_entries": {"type": ["integer", "null"]}, "caught_up": {"type": "boolean"}
-}, "required": ["node_id", "uuid", "raft_id", "endpoint", "join_endpoint", "role", "is_voter", "is_self", "status",
-"connected", "heard_ms", "clock_offset_ms", "last_error", "dataplane_applied_rev", "policy_fault",
-"certificate_expires_at", "matched_index", "lag_entries",
-"caught_up"]})"},
+}, "optional": ["version"]})"},
 		{"ClusterAdminister", R"({"type": "object", "properties": {
 "argument": {"type": ["string", "null"]}
 }})"},
 		{"Voters", R"({"type": "object", "properties": {
-"voters": {"type": "array", "items": {"type": "string", "description": "node id, decimal"}}
-}, "required": ["voters"]})"},
+"voters": {"type": "array", "items": {"type": "string", "description": "node id, decimal"}}}})"},
 		{"VotersReplace", R"({"type": "object", "properties": {
 "ids": {"type": "array", "items": {"type": "string", "pattern": "^\\d+$", "description": "node id, decimal"}},
 "force": {"type": ["boolean", "null"], "default": false}
@@ -206,8 +187,7 @@ std::vector<Schema> all_schemas()
 }})"},
 		{"SsoChoice", R"({"type": "object", "properties": {
 "id": {"type": "string", "format": "uuid"}, "name": {"type": "string"},
-"kind": {"type": "string", "enum": ["google", "github", "generic-oidc"]}, "redirect_uri": {"type": "string"}
-}, "required": ["id", "name", "kind"]})"},
+"kind": {"type": "string", "enum": ["google", "github", "generic-oidc"]}, "redirect_uri": {"type": "string"}}})"},
 		{"SsoProvider", R"({"type": "object", "properties": {
 "id": {"type": "string", "format": "uuid"}, "created_at": {"type": "string", "format": "date-time"},
 "updated_at": {"type": "string", "format": "date-time"},
@@ -232,12 +212,7 @@ std::vector<Schema> all_schemas()
 "readonly_groups": {"type": "array", "items": {"type": "string"}},
 "cluster_view_groups": {"type": "array", "items": {"type": "string"}},
 "readonly_email_domains": {"type": "array", "items": {"type": "string"}},
-"allowed_email_domains": {"type": "array", "items": {"type": "string"}}
-}, "required": ["id", "created_at", "updated_at", "kind", "client_secret_configured", "name",
-"enabled", "display_order", "issuer_url", "authorization_url", "token_url", "userinfo_url",
-"client_id", "pkce_required", "subject_claim", "email_claim", "groups_claim", "default_role",
-"session_ttl_secs", "scopes", "admin_subjects", "admin_groups", "admin_email_domains",
-"readonly_subjects", "readonly_groups", "readonly_email_domains", "allowed_email_domains"]})"},
+"allowed_email_domains": {"type": "array", "items": {"type": "string"}}}})"},
 		{"SsoProviderCreate", R"({"type": "object", "properties": {
 "name": {"type": "string", "pattern": "\\S"}, "enabled": {"type": ["boolean", "null"]},
 "display_order": {"type": ["integer", "null"], "minimum": -2147483648, "maximum": 2147483647},
@@ -285,19 +260,15 @@ std::vector<Schema> all_schemas()
 "client_secret": {"type": ["string", "null"], "description": "blank keeps the old one"}
 }})"},
 		{"SsoProviderTest", R"({"type": "object", "properties": {
-"ok": {"type": "boolean"}, "details": {"type": "string"}
-}, "required": ["ok", "details"]})"},
+"ok": {"type": "boolean"}, "details": {"type": "string"}}})"},
 		{"Health",
-		 R"({"type": "object", "properties": {"status": {"type": "string", "enum": ["ok"]}}, "required": ["status"]})"},
+		 R"({"type": "object", "properties": {"status": {"type": "string", "enum": ["ok"]}}})"},
 		{"Readiness", R"({"type": "object", "properties": {
 "ready": {"type": "boolean"},
 "checks": {"type": "array", "items": {"type": "object", "properties": {
-"name": {"type": "string"}, "ok": {"type": "boolean"}, "detail": {"type": ["string", "null"]}
-}, "required": ["name", "ok", "detail"]}}
-}, "required": ["ready", "checks"]})"},
+"name": {"type": "string"}, "ok": {"type": "boolean"}, "detail": {"type": ["string", "null"]}}}}}})"},
 		{"StatsByDecision", R"({"type": "object", "properties": {
-"allow": {"type": "integer"}, "deny": {"type": "integer"}, "pending_tls": {"type": "integer"}
-}, "required": ["allow", "deny", "pending_tls"]})"},
+"allow": {"type": "integer"}, "deny": {"type": "integer"}, "pending_tls": {"type": "integer"}}})"},
 		{"Stats", R"({"type": "object", "properties": {
 "dataplane": {"type": "object", "properties": {
 "active_flows": {"type": "integer"}, "active_nat_entries": {"type": "integer"},
@@ -315,15 +286,11 @@ std::vector<Schema> all_schemas()
 "cluster": {"type": "object", "properties": {
 "is_leader": {"type": "boolean"}, "current_term": {"type": "integer"}, "last_log_index": {"type": "integer"},
 "last_applied": {"type": "integer"}, "node_count": {"type": "integer"}, "follower_count": {"type": "integer"},
-"followers_caught_up": {"type": "integer"}, "nodes": {"type": "array", "items": {"type": "object"}}}}
-}, "required": ["dataplane", "dns", "tls", "dhcp", "cluster"]})"},
-		{"NodeStatus", R"({"type": "object", "description": "NodeStatusReply of control.proto"})"},
+"followers_caught_up": {"type": "integer"}, "nodes": {"type": "array", "items": {"type": "object"}}}}}})"},
 		{"Counters", R"({"type": "object", "properties": {
 "counters": {"type": "array", "items": {"type": "object", "properties": {
 "stage": {"type": "string", "enum": ["xdp", "poller"]}, "verdict": {"type": "string"}, "fate": {"type": "string"},
-"why": {"type": "string"}, "packets": {"type": "integer"}, "bytes": {"type": "integer"}
-}, "required": ["stage", "verdict", "fate", "why", "packets", "bytes"]}}
-}, "required": ["counters"]})"},
+"why": {"type": "string"}, "packets": {"type": "integer"}, "bytes": {"type": "integer"}}}}}})"},
 		{"Nat", R"({"type": "object", "properties": {
 "mode": {"type": "string"},
 "mapping": {"type": "string", "enum": ["endpoint_dependent", "endpoint_independent"]},
@@ -333,10 +300,9 @@ std::vector<Schema> all_schemas()
 "external_address": {"type": "string"}, "flows": {"type": "integer"},
 "groups": {"type": "array", "items": {"type": "string"}, "description": "of dataplane.nat.groups"},
 "ports_per_remote": {"type": "integer", "description": "flows towards one address, port and protocol that fit"}
-}, "required": ["external_address", "flows", "ports_per_remote"]}}
-}, "required": ["mode", "pools"]})"},
-		{"Flows",
-		 R"({"type": "array", "items": {"type": "object", "description": "Flow of dataplane.proto, with hostname, group_name and rule_name"}})"},
+}, "optional": ["groups"]}}
+}, "optional": ["mapping", "ports", "admission"]})"},
+		{"Flows", R"({"type": "array", "items": {"$ref": "#/components/schemas/Flow"}})"},
 		{"AuditFinding", R"({"type": "object", "properties": {
 "finding_type": {"type": "string", "enum": ["dns_deny", "l4_deny", "tls_deny", "icmp_deny", "auth_sso", "nat_exhausted",
 "blocked", "admission_deny"]},
@@ -359,23 +325,19 @@ std::vector<Schema> all_schemas()
 "sample_workloads": {"type": "array", "items": {"type": "string"}, "maxItems": 8, "description": "namespace/pod or node/name; absent without a Kubernetes source"},
 "sample_requests": {"type": "array", "items": {"type": "string"}, "maxItems": 32, "description": "the method and path of denied HTTP requests; absent without any"},
 "audited": {"type": "boolean", "description": "allowed, although a rule in audit mode denies it"}
-}, "required": ["finding_type", "policy_id", "source_group", "hostname", "dst_ip", "dst_port", "proto", "fqdn",
-"sni", "icmp_type", "icmp_code", "query_type", "first_seen", "last_seen", "count", "node_ids"]})"},
+}, "optional": ["reason", "detail", "resolved_ip", "sample_workloads", "sample_requests"]})"},
 		{"AuditFindings", R"({"type": "object", "properties": {
 "items": {"type": "array", "items": {"$ref": "#/components/schemas/AuditFinding"}},
 "partial": {"type": "boolean"},
 "node_errors": {"type": "array", "items": {"$ref": "#/components/schemas/NodeError"}},
-"nodes_queried": {"type": "integer"}, "nodes_responded": {"type": "integer"}
-}, "required": ["items", "partial", "node_errors", "nodes_queried", "nodes_responded"]})"},
+"nodes_queried": {"type": "integer"}, "nodes_responded": {"type": "integer"}}})"},
 		{"PolicyTelemetry", R"({"type": "object", "properties": {
 "items": {"type": "array", "items": {"type": "object", "properties": {
 "source_group_id": {"type": "string"}, "current_24h_hits": {"type": "integer"},
-"previous_24h_hits": {"type": "integer"}
-}, "required": ["source_group_id", "current_24h_hits", "previous_24h_hits"]}},
+"previous_24h_hits": {"type": "integer"}}}},
 "partial": {"type": "boolean"},
 "node_errors": {"type": "array", "items": {"$ref": "#/components/schemas/NodeError"}},
-"nodes_queried": {"type": "integer"}, "nodes_responded": {"type": "integer"}
-}, "required": ["items", "partial", "node_errors", "nodes_queried", "nodes_responded"]})"},
+"nodes_queried": {"type": "integer"}, "nodes_responded": {"type": "integer"}}})"},
 	};
 	static const std::vector<policy::NamedSchema> policy = policy::schemas();
 	for (const policy::NamedSchema &schema : policy)

@@ -15,7 +15,7 @@ namespace {
 namespace json = boost::json;
 
 // clang-format off
-constexpr std::string_view blocks_schema = R"({"type": "array", "items": {"type": "object", "properties": {
+constexpr std::string_view blocks_schema = R"({"type": "array", "items": {"title": "Block", "type": "object", "properties": {
 "network": {"type": "string"}, "since": {"type": "string"}, "until": {"type": "string"}, "by": {"type": "string"},
 "reason": {"type": "string"}, "exempt": {"type": "array", "items": {"type": "string"}}}}})";
 // clang-format on

@@ -37,9 +37,9 @@ api::Response summary_response(const capture::Summary &summary)
 }
 
 // clang-format off
-constexpr std::string_view started_schema = R"({"type": "object", "properties": {"id": {"type": "string", "format": "uuid"},
+constexpr std::string_view started_schema = R"({"title": "StartedCapture", "type": "object", "properties": {"id": {"type": "string", "format": "uuid"},
 	"duration": {"type": "integer"}, "size": {"type": "integer"}}})";
-constexpr std::string_view summary_schema = R"({"type": "object", "properties": {"packets": {"type": "integer"},
+constexpr std::string_view summary_schema = R"({"title": "CaptureSummary", "type": "object", "properties": {"packets": {"type": "integer"},
 	"lost": {"type": "integer"}, "bytes": {"type": "integer"}, "reason": {"type": "string"}}})";
 // clang-format on
 constexpr const char *pcapng_type = "application/x-pcapng";

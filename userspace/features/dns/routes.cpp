@@ -26,16 +26,13 @@ constexpr api::Schema cache_schema{"DnsCache", R"({"type": "object", "properties
 "hostname": {"type": "string"}, "ips": {"type": "array", "items": {"type": "string"}},
 "last_seen": {"type": "integer", "description": "Unix time"},
 "ttl": {"type": "integer", "description": "seconds that are left"}, "groups": {"type": "array", "items": {"type": "string"}}
-}, "required": ["hostname", "ips", "last_seen"]}}
-}, "required": ["entries"]})"};
+}, "optional": ["ttl", "groups"]}}}})"};
 constexpr api::Schema grant_schema{"DnsGrant", R"({"type": "object", "properties": {
 "hostname": {"type": "string"}, "address": {"type": "string"}, "source_group": {"type": "string"},
 "answered_at": {"type": "string", "format": "date-time"}, "until": {"type": "string", "format": "date-time"},
-"in_use": {"type": "boolean", "description": "a flow holds it, so until moves on"}
-}, "required": ["hostname", "address", "source_group", "answered_at", "until", "in_use"]})"};
+"in_use": {"type": "boolean", "description": "a flow holds it, so until moves on"}}})"};
 constexpr api::Schema grants_schema{"DnsGrants", R"({"type": "object", "properties": {
-"grants": {"type": "array", "items": {"$ref": "#/components/schemas/DnsGrant"}}, "total": {"type": "integer"}
-}, "required": ["grants", "total"]})"};
+"grants": {"type": "array", "items": {"$ref": "#/components/schemas/DnsGrant"}}, "total": {"type": "integer"}}})"};
 constexpr api::Schema explanation_schema{"DnsExplanation", R"({"type": "object", "properties": {
 "hostname": {"type": "string"}, "allowed": {"type": "boolean"}, "audited": {"type": "boolean"}, "why": {"type": "string"},
 "source_group": {"type": "string"}, "rule": {"type": "string"}, "generation": {"type": "integer"},
@@ -43,7 +40,7 @@ constexpr api::Schema explanation_schema{"DnsExplanation", R"({"type": "object",
 "response": {"type": "string", "description": "the response code that the client gets; empty without a proxy"},
 "addresses": {"type": "array", "items": {"type": "string"}}, "aliases": {"type": "array", "items": {"type": "string"}},
 "grants": {"type": "array", "items": {"$ref": "#/components/schemas/DnsGrant"}}, "total": {"type": "integer"}
-}, "required": ["hostname", "allowed", "audited", "why", "source_group", "rule", "generation", "served", "grants", "total"]})"};
+}, "optional": ["response", "addresses", "aliases"]})"};
 // clang-format on
 
 Result<GrantFilter> name_filter(const api::Call &call)

@@ -21,16 +21,16 @@ constexpr std::int64_t preview_timeout_s = 25; // The client and the other membe
 const std::vector<api::Schema> schemas{
 	{"FeedOmissions", R"({"type": "object", "properties": {"count": {"type": "integer"}, "examples": {"type": "array", "items":
 {"type": "object", "properties": {"position": {"type": "integer"}, "what": {"type": "string"}}}}}})"},
-	{"FeedVersion", R"({"type": ["object", "null"], "properties": {"id": {"type": "string"}, "format": {"type": "string"}, "published": {"type": ["string", "null"]},
+	{"FeedVersion", R"({"type": "object", "properties": {"id": {"type": "string"}, "format": {"type": "string"}, "published": {"type": ["string", "null"]},
 "networks": {"type": "integer"}, "hostnames": {"type": "integer"}, "alert_only": {"type": "integer", "description": "entries that rules ignore"},
 "ipv4_addresses": {"type": "integer"}, "ipv6_sites": {"type": "integer", "description": "networks of 48 bits"},
 "skipped": {"$ref": "#/components/schemas/FeedOmissions"}, "reserved": {"$ref": "#/components/schemas/FeedOmissions"},
 "ignored": {"$ref": "#/components/schemas/FeedOmissions"},
 "never_blocked": {"$ref": "#/components/schemas/FeedOmissions"}, "warnings": {"type": "array", "items": {"type": "string"}},
-"entries": {"type": "array", "description": "a sample; not in the list of feeds", "items": {"type": "object", "properties": {
+"entries": {"type": "array", "description": "a sample; not in the list of feeds", "items": {"title": "FeedEntry", "type": "object", "properties": {
 "entry": {"type": "string"}, "kind": {"type": "string", "enum": ["network", "host", "exception", "url_host"]},
 "tcp_ports": {"type": "array", "items": {"type": "integer"}}, "udp_ports": {"type": "array", "items": {"type": "integer"}},
-"expires": {"type": ["string", "null"]}}}}}})"},
+"expires": {"type": ["string", "null"]}}}}}, "optional": ["entries"]})"},
 	{"Feed", R"({"type": "object", "properties": {"name": {"type": "string"}, "source": {"type": "string", "description": "the scheme and host, or upload"},
 "format": {"type": ["string", "null"]}, "select": {"type": "array", "items": {"type": "string"}}, "keep_reserved": {"type": "boolean"},
 "use_url_hosts": {"type": "boolean"}, "include_subdomains": {"type": "boolean"},
@@ -40,7 +40,8 @@ const std::vector<api::Schema> schemas{
 "last_attempt_at": {"type": ["string", "null"]}, "last_success_at": {"type": ["string", "null"]}, "next_attempt_at": {"type": ["string", "null"]},
 "age_secs": {"type": ["integer", "null"]}, "used_by": {"type": "array", "items": {"type": "string"}, "description": "sets of the policy"},
 "unused": {"type": "boolean", "description": "no enabled rule or group uses it"},
-"enforced": {"$ref": "#/components/schemas/FeedVersion"}, "held": {"$ref": "#/components/schemas/FeedVersion"}}})"},
+"enforced": {"anyOf": [{"$ref": "#/components/schemas/FeedVersion"}, {"type": "null"}]},
+"held": {"anyOf": [{"$ref": "#/components/schemas/FeedVersion"}, {"type": "null"}]}}})"},
 	{"FeedRequest", R"({"type": "object", "properties": {"url": {"type": "string"}, "headers": {"type": "array", "items": {"type": "string"}},
 "content_base64": {"type": "string", "description": "instead of url"}, "format": {"type": "string"}, "select": {"type": "array", "items": {"type": "string"}},
 "keep_reserved": {"type": "boolean"}, "use_url_hosts": {"type": "boolean"}, "include_subdomains": {"type": "boolean"},

@@ -15,15 +15,21 @@ namespace json = boost::json;
 namespace {
 
 // clang-format off
-constexpr std::string_view clients_schema = NW_ENVELOPE_SCHEMA R"("items": {"type": "array", "items": {"type": "object",
+constexpr std::string_view clients_schema = NW_ENVELOPE_SCHEMA R"("items": {"type": "array", "items": {"title": "ListedClient", "type": "object",
 "properties": {"address": {"type": "string"}, "label": {"type": "string"}, "workload": {"type": "string"},
-"group": {"type": "string"}, "last_ms": {"type": "integer"}, "records": {"type": "integer"}, "bytes": {"type": "integer"}}}}}})";
-constexpr std::string_view client_schema = R"({"type": "object", "properties": {"address": {"type": "string"},
+"group": {"type": "string"}, "last_ms": {"type": "integer"}, "records": {"type": "integer"}}}}}})";
+constexpr std::string_view talkers_schema = NW_ENVELOPE_SCHEMA R"("items": {"type": "array", "items": {"title": "Talker", "type": "object",
+"properties": {"address": {"type": "string"}, "label": {"type": "string"}, "bytes": {"type": "integer"}}}}}})";
+constexpr std::string_view client_schema = R"({"title": "Client", "type": "object", "properties": {"address": {"type": "string"},
 "name": {"type": "string"}, "label": {"type": "string"}, "workload": {"type": "string"}, "reverse_dns": {"type": "string"},
 "group": {"type": "string"}}})";
 constexpr std::string_view client_summary_schema = NW_ENVELOPE_SCHEMA R"("step_s": {"type": "integer"},
-"truncated": {"type": "boolean"}, "timeline": {"type": "array", "items": {"type": "object"}},
-"destinations": {"type": "array", "items": {"type": "object"}}, "denials": {"type": "array", "items": {"type": "object"}}}})";
+"truncated": {"type": "boolean"}, "timeline": {"type": "array", "items": {"title": "ClientStep", "type": "object", "properties": {
+"time": {"type": "integer"}, "bytes": {"type": "integer"}, "allowed": {"type": "integer"}, "audited": {"type": "integer"}, "denied": {"type": "integer"}}}},
+"destinations": {"type": "array", "items": {"title": "ClientDestination", "type": "object", "properties": {"name": {"type": "string"},
+"service": {"type": "string"}, "direction": {"type": "string"}, "verdict": {"type": "string", "enum": ["allowed", "audited", "denied"]},
+"count": {"type": "integer"}, "bytes_out": {"type": "integer"}, "bytes_in": {"type": "integer"}, "last_ms": {"type": "integer"}}}},
+"denials": {"type": "array", "items": {"$ref": "#/components/schemas/ClientDestination"}}}, "title": "ClientSummary"})";
 constexpr std::string_view label_schema = R"({"type": "object", "properties": {"label": {"type": "string"}}, "required": ["label"]})";
 // clang-format on
 
@@ -160,7 +166,7 @@ void add_client_routes(api::Routes &routes, api::Services &services, const Clien
 	    {.summary = "List the most recent clients in the history", .response = clients_schema});
 	add("/api/v1/traffic/talkers", list_talkers,
 	    {.summary = "List the clients with the most bytes",
-	     .response = clients_schema,
+	     .response = talkers_schema,
 	     .query = {"range", "limit"}});
 	add("/api/v1/clients/{address}", describe_client,
 	    {.summary = "Get the name and the group of a client", .response = client_schema});

@@ -10,13 +10,13 @@ namespace {
 
 // clang-format off
 constexpr std::string_view history_page_schema = NW_ENVELOPE_SCHEMA R"("next": {"type": ["string", "null"]},
-"items": {"type": "array", "items": {"type": "object", "properties": {"time": {"type": "string", "format": "date-time"},
+"items": {"type": "array", "items": {"title": "HistoryRecord", "type": "object", "properties": {"time": {"type": "string", "format": "date-time"},
 "time_ms": {"type": "integer"}, "id": {"type": "integer"}, "node": {"type": "string"}, "client": {"type": "string"},
 "workload": {"type": "string"}, "kind": {"type": "string", "enum": ["connection", "dns", "request"]},
 "verdict": {"type": "string", "enum": ["allowed", "audited", "denied"]}, "direction": {"type": "string"},
 "hostname": {"type": "string"}, "address": {"type": "string"}, "protocol": {"type": "string"}, "port": {"type": "integer"},
 "group": {"type": "string"}, "rule": {"type": "string"}, "detail": {"type": "string"}, "count": {"type": "integer"},
-"bytes_out": {"type": "integer"}, "bytes_in": {"type": "integer"}, "aggregated": {"type": "boolean"}}}}}})";
+"bytes_out": {"type": "integer"}, "bytes_in": {"type": "integer"}, "aggregated": {"type": "boolean"}}}}}, "title": "HistoryPage"})";
 // clang-format on
 
 api::Response csv_response(const boost::json::object &page)

@@ -196,7 +196,7 @@ constexpr api::Schema ca_schema{"InterceptCa", R"({"type": "object", "properties
 "subject": {"type": "string"}, "certificate_sha256": {"type": "string", "description": "SHA-256 of the DER, in hex"},
 "not_before": {"type": "string"}, "not_after": {"type": "string"},
 "warnings": {"type": "array", "items": {"type": "string"}}
-}, "required": ["fingerprint_sha256", "warnings"]})"};
+}, "optional": ["subject", "certificate_sha256", "not_before", "not_after"]})"};
 
 constexpr api::Schema status_schema{"InterceptCaStatus", R"({"type": "object", "properties": {
 "configured": {"type": "boolean"},
@@ -206,7 +206,7 @@ constexpr api::Schema status_schema{"InterceptCaStatus", R"({"type": "object", "
 "not_before": {"type": "string"}, "not_after": {"type": "string"},
 "warnings": {"type": "array", "items": {"type": "string"}},
 "next": {"$ref": "#/components/schemas/InterceptCa"}, "previous": {"$ref": "#/components/schemas/InterceptCa"}
-}, "required": ["configured", "source", "fingerprint_sha256"]})"};
+}, "optional": ["subject", "certificate_sha256", "not_before", "not_after", "warnings", "next", "previous"]})"};
 
 constexpr api::Schema upload_schema{"InterceptCaUpload", R"({"type": "object", "properties": {
 "ca_cert_pem": {"type": "string", "description": "the CA certificate, and its issuers if it is an intermediate"},

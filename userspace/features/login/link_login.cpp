@@ -24,8 +24,7 @@ constexpr std::string_view link_request_schema = R"({"type": "object", "properti
 "base_url": {"type": ["string", "null"]}, "first_login": {"type": ["boolean", "null"]}
 }})";
 constexpr std::string_view link_schema = R"({"type": "object", "properties": {
-"url": {"type": "string"}, "secret": {"type": "string"}, "expires_at": {"type": "string", "format": "date-time"}
-}, "required": ["url", "secret", "expires_at"]})";
+"url": {"type": "string"}, "secret": {"type": "string"}, "expires_at": {"type": "string", "format": "date-time"}}})";
 constexpr std::string_view link_login_schema =
 	R"({"type": "object", "properties": {"secret": {"type": "string"}}, "required": ["secret"]})";
 

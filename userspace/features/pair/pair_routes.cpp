@@ -11,7 +11,7 @@ constexpr api::Schema pair_node_schema{"PairNode",
 "keepalived": {"type": "string", "enum": ["running", "outdated", "silent", "unknown"]}, "priority": {"type": "integer"},
 "faults": {"type": "array", "items": {"type": "string"}}}})"};
 constexpr std::string_view pair_schema =
-	R"({"type": "object", "properties": {"self": {"$ref": "#/components/schemas/PairNode"},
+	R"({"title": "Pair", "type": "object", "properties": {"self": {"$ref": "#/components/schemas/PairNode"},
 "peer": {"anyOf": [{"$ref": "#/components/schemas/PairNode"}, {"type": "null"}]}, "in_sync": {"type": "boolean"},
 "lag_ms": {"type": "integer"}, "sent_flows": {"type": "integer"}, "received_flows": {"type": "integer"},
 "refused_flows": {"type": "integer"}, "peer_endpoint": {"type": "string"},

@@ -22,8 +22,7 @@ constexpr std::string_view user_schema = "#AuthUser";
 constexpr api::Schema auth_user_schema{"AuthUser", R"({"type": "object", "properties": {
 "sub": {"type": "string"}, "sa_id": {"type": ["string", "null"], "format": "uuid"},
 "exp": {"type": ["integer", "null"], "description": "Unix time in seconds"},
-"roles": {"type": "array", "items": {"type": "string"}}
-}, "required": ["sub", "sa_id", "exp", "roles"]})"};
+"roles": {"type": "array", "items": {"type": "string"}}}})"};
 constexpr api::Schema token_login_schema{"TokenLogin", R"({"type": "object", "properties": {
 "token": {"type": "string", "pattern": "\\S", "description": "a JWT; one leading Bearer is taken off"}
 }, "required": ["token"]})"};

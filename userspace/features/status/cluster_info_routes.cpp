@@ -14,14 +14,12 @@ namespace json = boost::json;
 
 namespace {
 
-constexpr std::string_view info_schema =
-	R"({"anyOf": [{"allOf": [{"$ref": "#/components/schemas/ClusterInfo"}, {"type": "object", "properties": {
-"losses_survived": {"type": "integer", "description": "further voters that may be lost, whichever they are, and writes go on"}
-}, "required": ["losses_survived"]}]},
-{"type": "object", "description": "with fabrics, as GET /api/v1/fabrics has them; without a Store in common `nodes` is empty",
-"properties": {"records": {"type": "object", "description": "as GET /api/v1/cluster/records has it"},
-"pair": {"type": "object", "description": "as GET /api/v1/pair has it"},
-"fabrics": {"type": "array", "items": {"type": "object"}}}, "required": ["fabrics"]}]})";
+constexpr std::string_view info_schema = R"({"anyOf": [{"$ref": "#/components/schemas/ClusterInfo"},
+{"title": "FabricInfo", "description": "from a node outside a Raft cluster", "type": "object", "properties": {
+"generated_at": {"type": "string", "format": "date-time"}, "external_url": {"type": "string"},
+"nodes": {"type": "array", "maxItems": 0}, "warnings": {"type": "array", "items": {"type": "string"}},
+"fabrics": {"type": "array", "items": {"$ref": "#/components/schemas/Fabric"}}, "pair": {"$ref": "#/components/schemas/Pair"},
+"records": {"$ref": "#/components/schemas/LeaderlessStatus"}}, "optional": ["pair", "records"]}]})";
 
 Result<std::string> info(Services &services, const daemon::FabricNode *fabric,
 			 const daemon::LeaderlessNode *leaderless)

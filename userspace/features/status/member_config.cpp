@@ -154,7 +154,7 @@ void add_member_config_route(api::Routes &routes, const api::Services &services,
 			 {.tag = "Diagnostics",
 			  .summary = "Generate the settings for a new member with this address",
 			  .response =
-				  R"({"type": "object", "properties": {"lines": {"type": "array", "items": {"type": "string"}}}})",
+				  R"({"title": "MemberConfig", "type": "object", "properties": {"lines": {"type": "array", "items": {"type": "string"}}}})",
 			  .query = {"address"}},
 		 .handle = handle});
 }

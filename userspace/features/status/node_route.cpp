@@ -14,7 +14,7 @@ namespace neuwerk::daemon {
 namespace {
 
 // clang-format off
-constexpr std::string_view own_node_schema = R"({"type": "object", "properties": {"name": {"type": "string"},
+constexpr std::string_view own_node_schema = R"({"title": "OwnNode", "type": "object", "properties": {"name": {"type": "string"},
 "interfaces": {"type": "array", "items": {"type": "object", "properties": {"name": {"type": "string"}, "side": {"type": "string"},
 "fault": {"type": "string"}, "mtu": {"type": "integer"}, "addresses": {"type": "array", "items": {"type": "string"}},
 "networks": {"type": "array", "items": {"type": "string"}}, "gateways": {"type": "array", "items": {"type": "string"}}}}}}})";

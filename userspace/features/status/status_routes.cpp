@@ -8,6 +8,7 @@
 #include "api/members/peer_queries.h"
 #include "api/members/stream_merger.h"
 #include "base/text.h"
+#include "features/status/message_schemas.h"
 
 #include <boost/json.hpp>
 
@@ -189,6 +190,7 @@ void add_numbers(Routes &routes, Services &services, Reports &reports)
 	routes.push_back(get("/api/v1/status", Access::user,
 			     about("Get version, policy, port, check and poller status", "#NodeStatus"),
 			     [&](const Call &) { return as_json(reports.node_status()); }));
+	routes.back().documentation.schemas = message_schemas();
 	routes.push_back(get("/api/v1/counters", Access::user,
 			     about("Get packet and byte counters by stage and verdict", "#Counters"),
 			     [&](const Call &call) { return counters(services, reports, call); }));

@@ -16,15 +16,15 @@ constexpr std::string_view rule_hits_path = "/api/v1/policy/rule-hits/local";
 
 // clang-format off
 constexpr std::string_view traffic_history_schema = NW_ENVELOPE_SCHEMA R"("step_s": {"type": "integer"},
-"items": {"type": "array", "items": {"type": "object", "properties": {
+"items": {"type": "array", "items": {"title": "TrafficStep", "type": "object", "properties": {
 "time": {"type": "integer"}, "allowed": {"type": "integer"}, "denied": {"type": "integer"}, "dropped": {"type": "integer"},
 "allowed_bytes": {"type": "integer"}, "new_flows": {"type": "integer"}, "denied_queries": {"type": "integer"},
-"verdicts": {"type": "object", "additionalProperties": {"type": "integer"}}}}}}})";
+"verdicts": {"type": "object", "additionalProperties": {"type": "integer"}}}}}}, "title": "TrafficHistory"})";
 constexpr std::string_view top_denied_schema = NW_ENVELOPE_SCHEMA R"(
-"items": {"type": "array", "items": {"type": "object", "properties": {
+"items": {"type": "array", "items": {"title": "DeniedCount", "type": "object", "properties": {
 "kind": {"type": "string", "enum": ["client", "destination"]}, "name": {"type": "string"}, "count": {"type": "integer"}}}}}})";
 constexpr std::string_view dns_queries_schema = NW_ENVELOPE_SCHEMA R"(
-"items": {"type": "array", "items": {"type": "object", "properties": {
+"items": {"type": "array", "items": {"title": "DnsQuery", "type": "object", "properties": {
 "time_ms": {"type": "integer"}, "source_address": {"type": "string"}, "hostname": {"type": "string"},
 "query_type": {"type": "string"}, "response": {"type": "string"}, "reason": {"type": "string"},
 "allowed": {"type": "boolean"}, "audited": {"type": "boolean"}, "group_name": {"type": "string"},

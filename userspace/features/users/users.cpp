@@ -17,8 +17,8 @@ namespace json = boost::json;
 namespace {
 
 // clang-format off
-constexpr std::string_view sessions_schema = R"({"type": "array", "items": {"type": "object", "properties": {
-"id": {"type": "string"}, "sub": {"type": "string"}, "name": {"type": "string"}, "role": {"type": "string"},
+constexpr std::string_view sessions_schema = R"({"type": "array", "items": {"title": "Session", "type": "object", "properties": {
+"id": {"type": "string"}, "sub": {"type": "string"}, "name": {"type": "string"}, "role": {"type": "string", "enum": ["readonly", "admin"]},
 "method": {"type": "string"}, "peer": {"type": "string"}, "started": {"type": "integer"}, "expires": {"type": "integer"}}}})";
 // clang-format on
 

@@ -19,7 +19,7 @@ namespace {
 constexpr std::string_view distribution_tag = "Distribution";
 
 // clang-format off
-constexpr std::string_view fleet_schema = R"({"type": "array", "items": {"type": "object", "properties": {
+constexpr std::string_view fleet_schema = R"({"type": "array", "items": {"title": "DataPlane", "type": "object", "properties": {
 "node_id": {"type": "string"}, "hostname": {"type": "string"}, "version": {"type": "string"},
 "config_version": {"type": "integer"}, "config_hash": {"type": "integer"}, "config_hash_hex": {"type": "string"},
 "last_heartbeat": {"type": "string", "format": "date-time"}, "status": {"type": "string", "enum": ["connected", "stale"]},
@@ -30,27 +30,32 @@ constexpr std::string_view fleet_schema = R"({"type": "array", "items": {"type":
 "certificate_expires": {"type": ["string", "null"]}, "warnings": {"type": "array", "items": {"type": "object", "properties": {
 "code": {"type": "string", "enum": ["clone", "certificate", "hostname_rules", "interception_ca"]}, "message": {"type": "string"}}}},
 "interception_ca": {"type": ["string", "null"], "description": "fingerprint of the CA that signed its intermediate"},
-"node_status": {"type": "object"}}}})";
-constexpr std::string_view data_plane_schema = R"({"type": "object", "properties": {"role": {"type": "string"},
+"node_status": {"type": "object"}, "epoch": {"type": "integer"}, "relay": {"type": "boolean"}, "has_data_ports": {"type": "boolean"},
+"bundles_sent": {"type": "integer"}, "bytes_sent": {"type": "integer"}}}})";
+constexpr std::string_view data_plane_schema = R"({"title": "DataPlaneStatus", "type": "object", "properties": {"role": {"type": "string"},
 "node_id": {"type": "string"}, "cp_address": {"type": "string"}, "connected": {"type": "boolean"},
 "cut_off": {"type": "boolean", "description": "no newer policy would come"}, "has_config": {"type": "boolean"},
 "config_version": {"type": "integer"}, "config_hash": {"type": "integer"}, "config_hash_hex": {"type": "string"},
-"last_error": {"type": ["string", "null"]}, "last_reload_error": {"type": ["string", "null"]}}})";
+"last_error": {"type": ["string", "null"]}, "last_reload_error": {"type": ["string", "null"]},
+"epoch": {"type": "integer"}, "draining": {"type": "boolean"}}})";
 constexpr std::string_view hash_schema = R"({"type": "object", "properties": {"version": {"type": "integer"},
 "hash": {"type": "integer"}, "hash_hex": {"type": "string"}, "timestamp": {"type": ["string", "null"]},
 "source": {"type": "string"}, "epoch": {"type": "integer"}, "signing_key": {"type": ["string", "null"]}}})";
-constexpr std::string_view progress_schema = R"({"type": "object", "properties": {"version": {"type": "integer"},
-"source": {"type": "string"}, "message": {"type": "string"}, "rollout": {"type": ["object", "null"]},
-"nodes": {"type": "object", "description": "counts by delivery, and total"},
+constexpr std::string_view progress_schema = R"({"title": "DeliveryProgress", "type": "object", "properties": {"version": {"type": "integer"},
+"source": {"type": "string"}, "message": {"type": "string"}, "rollout": {"anyOf": [{"title": "Rollout", "type": "object",
+"properties": {"stage": {"type": "integer"}, "stages": {"type": "integer"}, "percent": {"type": "integer"}, "waiting": {"type": "string"},
+"blocked": {"type": "boolean"}, "canaries": {"type": "array", "items": {"type": "string"}}}}, {"type": "null"}]},
+"nodes": {"title": "DeliveryCounts", "type": "object", "properties": {"total": {"type": "integer"}, "applied": {"type": "integer"},
+"refused": {"type": "integer"}, "ahead": {"type": "integer"}, "pending": {"type": "integer"}, "stale": {"type": "integer"}, "held": {"type": "integer"}}},
 "missing": {"type": "array", "items": {"type": "object"}, "description": "at most 100, the gravest first"},
 "warnings": {"type": "array", "items": {"type": "string"}},
 "incomplete": {"type": ["string", "null"], "description": "a member that did not answer"}}})";
 constexpr std::string_view change_schema = R"({"type": "object", "properties": {"Success": {"type": "boolean"},
 "Timestamp": {"type": "string", "format": "date-time"}, "Version": {"type": "integer"},
 "Error": {"type": "string", "description": "why Success is false; with status 200 the revision is committed"},
-"Nodes": {"type": "object", "description": "counts by delivery, and total"},
+"Nodes": {"$ref": "#/components/schemas/DeliveryCounts"},
 "Missing": {"type": "array", "items": {"type": "object"}}, "Warnings": {"type": "array", "items": {"type": "string"}},
-"Changes": {"type": "array", "items": {"type": "string"}}}})";
+"Changes": {"type": "array", "items": {"type": "string"}}}, "optional": ["Error", "Nodes", "Missing", "Warnings"]})";
 // clang-format on
 
 Response no_control_plane()

@@ -24,11 +24,20 @@ constexpr std::string_view octets = "application/octet-stream";
 // clang-format off
 constexpr std::string_view fabrics_schema = R"({"type": "object", "properties": {
 "signer": {"type": "string", "description": "of this node's guarded events, for event_acl of others"},
-"fabrics": {"type": "array", "items": {"type": "object"}}, "warnings": {"type": "array", "items": {"type": "string"}}}})";
+"fabrics": {"type": "array", "items": {"title": "Fabric", "type": "object", "properties": {"name": {"type": "string"},
+"state": {"type": "string", "description": "joined, catching up or out"}, "transports": {"type": "array", "items": {"type": "string"}},
+"key_is_trusted": {"type": "boolean"}, "compression": {"type": "boolean"}, "members_up": {"type": "integer"}, "refused": {"type": "object"},
+"seeds": {"type": "array", "items": {"type": "object"}}, "keys": {"type": "array", "items": {"type": "object"}},
+"members": {"type": "array", "items": {"title": "FabricMember", "type": "object", "properties": {"id": {"type": "string"},
+"name": {"type": "string"}, "uuid": {"type": "string"}, "is_self": {"type": "boolean"}, "state": {"type": "string"}, "zone": {"type": "string"},
+"version": {"type": "string"}, "endpoint": {"type": "string"}, "transports": {"type": "array", "items": {"type": "string"}},
+"listeners": {"type": "array", "items": {"type": "object"}}, "answers_udp": {"type": ["boolean", "null"]}, "signer": {"type": "string"},
+"clock_offset_ms": {"type": ["integer", "null"]}, "heard_ms_ago": {"type": ["integer", "null"]}, "trusted": {"type": "boolean"}}}}}}},
+"warnings": {"type": "array", "items": {"type": "string"}}}})";
 constexpr std::string_view event_request_schema = R"({"type": "object", "properties": {"topic": {"type": "string"},
 "subject": {"type": "string"}, "payload": {"type": "string"}, "ttl": {"type": "string", "description": "as 30m or 1h"},
 "fabric": {"type": "string", "description": "absent: all"}}, "required": ["topic", "subject"]})";
-constexpr std::string_view emitted_schema = R"({"type": "object", "properties": {"topic": {"type": "string"},
+constexpr std::string_view emitted_schema = R"({"title": "EmittedEvent", "type": "object", "properties": {"topic": {"type": "string"},
 "subject": {"type": "string"}, "until": {"type": ["string", "null"]}, "fabrics": {"type": "array", "items": {"type": "string"}},
 "scope": {"type": "string", "enum": ["node", "cluster", "fabric"], "description": "where the event applies"},
 "reached_peer": {"type": "boolean", "description": "another member of a fabric has answered"},

@@ -19,10 +19,10 @@ constexpr Duration short_wait = std::chrono::seconds(2), required_wait = std::ch
 constexpr std::size_t named_member_limit_count = 8;
 
 // clang-format off
-constexpr std::string_view records_schema = R"({"type": "object", "properties": {
+constexpr std::string_view records_schema = R"({"title": "LeaderlessStatus", "type": "object", "properties": {
 "mode": {"type": "string", "enum": ["leaderless", "separate"]}, "fabric": {"type": "string"},
 "digest": {"type": "string", "description": "equal at members that have the same records"},
-"members": {"type": "array", "items": {"type": "object", "properties": {"id": {"type": "string"}, "name": {"type": "string"},
+"members": {"type": "array", "items": {"title": "LeaderlessMember", "type": "object", "properties": {"id": {"type": "string"}, "name": {"type": "string"},
 "endpoint": {"type": "string"}, "self": {"type": "boolean"}, "up": {"type": "boolean"}, "current": {"type": "boolean"},
 "fault": {"type": "string"}}}},
 "conflicts": {"type": "array", "items": {"type": "object", "properties": {"revision": {"type": "integer"},

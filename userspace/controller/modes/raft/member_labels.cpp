@@ -12,11 +12,9 @@ namespace neuwerk::api {
 
 namespace {
 
-constexpr std::string_view labels_schema = R"({"type": "object", "properties": {
-"items": {"type": "array", "items": {"type": "object", "properties": {"uuid": {"type": "string"},
-"name": {"type": "string"}, "zone": {"type": "string"}, "version": {"type": "string"}}}},
-"partial": {"type": "boolean"}, "node_errors": {"type": "array", "items": {"type": "object"}},
-"nodes_queried": {"type": "integer"}, "nodes_responded": {"type": "integer"}}})";
+constexpr std::string_view labels_schema = NW_ENVELOPE_SCHEMA R"(
+"items": {"type": "array", "items": {"title": "MemberLabels", "type": "object", "properties": {"uuid": {"type": "string"},
+"name": {"type": "string"}, "zone": {"type": "string"}, "version": {"type": "string"}}}}}})";
 
 class LabelList final : public Merge {
 public:

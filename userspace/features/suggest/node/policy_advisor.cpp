@@ -23,9 +23,9 @@ constexpr std::string_view rule_usage_schema = R"({"type": "object", "properties
 "counted_since": {"type": ["integer", "null"]}, "expires": {"type": ["string", "null"]}}})";
 constexpr std::string_view rule_page_schema = NW_ENVELOPE_SCHEMA R"("revision": {"type": "integer"},
 "total": {"type": "integer"}, "notes": {"type": "array", "items": {"type": "string"}},
-"items": {"type": "array", "items": {"$ref": "#/components/schemas/RuleUsage"}}}})";
-constexpr std::string_view lint_schema = R"({"type": "object", "properties": {"valid": {"type": "boolean"},
-"total": {"type": "integer"}, "diagnostics": {"type": "array", "items": {"type": "object", "properties": {
+"items": {"type": "array", "items": {"$ref": "#/components/schemas/RuleUsage"}}}, "title": "RulePage"})";
+constexpr std::string_view lint_schema = R"({"title": "PolicyLint", "type": "object", "properties": {"valid": {"type": "boolean"},
+"total": {"type": "integer"}, "diagnostics": {"type": "array", "items": {"title": "PolicyDiagnostic", "type": "object", "properties": {
 "severity": {"type": "string", "enum": ["error", "warning"]}, "message": {"type": "string"},
 "path": {"type": ["string", "null"]}, "line": {"type": ["integer", "null"]}, "column": {"type": ["integer", "null"]}}}}}})";
 constexpr std::string_view connection_schema = R"({"type": "object", "properties": {"source": {"type": "string"},
@@ -33,16 +33,17 @@ constexpr std::string_view connection_schema = R"({"type": "object", "properties
 "protocol": {"type": ["string", "null"]}, "destination_port": {"type": ["integer", "null"], "minimum": 0, "maximum": 65535},
 "scope": {"type": "string", "enum": ["group", "client"]}, "document": {"type": ["string", "null"]}},
 "required": ["source", "destination"]})";
-constexpr std::string_view proposal_schema = NW_ENVELOPE_SCHEMA R"("revision": {"type": "integer"},
+constexpr std::string_view proposal_schema = R"({"type": "object", "properties": {"revision": {"type": "integer"},
 "document": {"type": "string"}, "tests": {"type": "array", "items": {"type": "string"}},
-"rules": {"type": "array", "items": {"type": "object", "properties": {"group": {"type": "string"}, "id": {"type": "string"},
+"rules": {"type": "array", "items": {"title": "SuggestedRule", "type": "object", "properties": {"group": {"type": "string"}, "id": {"type": "string"},
 "before": {"type": ["string", "null"]}, "yaml": {"type": "string"}, "line": {"type": "integer"}, "count": {"type": "integer"},
 "clients": {"type": "array", "items": {"type": "string"}}, "last_seen": {"type": "integer"}}}},
 "notes": {"type": "array", "items": {"type": "string"}}, "skipped_total": {"type": "integer"},
 "skipped": {"type": "array", "items": {"type": "object", "properties": {"group": {"type": "string"},
 "destination": {"type": "string"}, "count": {"type": "integer"}, "reason": {"type": "string"}}}},
 "unused": {"type": "array", "items": {"$ref": "#/components/schemas/RuleUsage"}}, "unused_total": {"type": "integer"},
-"since": {"type": "integer"}}})";
+"since": {"type": "integer"}, "partial": {"type": "boolean"}, "node_errors": {"type": "array", "items": {"$ref": "#/components/schemas/NodeError"}}},
+"optional": ["unused", "unused_total", "since", "partial", "node_errors"], "description": "only suggestions have the optional fields"})";
 // clang-format on
 
 api::Response lint_policy(api::Services &services, const api::Call &call)
