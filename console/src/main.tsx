@@ -1,4 +1,5 @@
 // Starts the console, and shows the login page until there is a session.
+import type { AuthUser } from "./lib/api_types";
 import "./styles/base.css";
 import "./styles/controls.css";
 import "./styles/surfaces.css";
@@ -8,7 +9,7 @@ import { render } from "preact";
 import { get } from "./lib/api";
 import { useLoad } from "./lib/resource";
 import { startRouter, useUrl } from "./lib/router";
-import { type User, user } from "./lib/session";
+import { user } from "./lib/session";
 import { useStore } from "./lib/store";
 import { startTheme } from "./lib/theme";
 import { Login } from "./shell/login";
@@ -16,7 +17,7 @@ import { Shell } from "./shell/shell";
 import { Notice } from "./ui/states";
 
 function Connecting() {
-	const { error } = useLoad("user", async (signal) => user.set(await get<User>("auth/whoami", signal)), {
+	const { error } = useLoad("user", async (signal) => user.set(await get<AuthUser>("auth/whoami", signal)), {
 		everyMs: 2000,
 	});
 	return (

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the console's npm packages into console/node_modules. npm checks each against its hash in the lock file.
-#   scripts/lib/fetch_npm.sh libraries|tools    tools: also the type checker, the linter and axe
+#   scripts/lib/fetch_npm.sh libraries|tools    tools: also the type checker, the type generator, the linter and axe
 set -euo pipefail
 cd "$(dirname "$(realpath "$0")")/../../console"
 exec 9<package-lock.json

@@ -4,6 +4,7 @@ import json
 import random
 import re
 import unittest
+from pathlib import Path
 from urllib.parse import quote
 
 from json_schema import Document
@@ -64,6 +65,10 @@ class Schemas(unittest.TestCase):
         about = self.document.tree["paths"][f"{V1}/service-accounts/{{id}}/tokens"]["post"]
         self.check_answer("POST", "tokens", about, reply)
         return made
+
+    def test_the_published_document_is_the_served_one(self) -> None:
+        published = json.loads((Path(__file__).resolve().parents[2] / "docs/reference/openapi.json").read_text())
+        self.assertTrue(published == self.document.tree, "docs/reference/openapi.json is stale: run scripts/lib/api_reference.py")
 
     def test_answers_fit_their_schemas(self):
         made = self.fill()

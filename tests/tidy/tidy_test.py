@@ -1,4 +1,5 @@
 """Breaks each rule of scripts/tidy once, in a small tree of its own, and expects to be told."""
+import json
 import shutil
 import subprocess
 import sys
@@ -149,6 +150,38 @@ class Tidy(unittest.TestCase):
         self.expect(f"{page}: older than {source}")
         self.assertEqual(self.tidy("--fix")[0], 0)
         self.assertEqual((self.tree / page).read_text(), "## API\n\nProse.\n\n| Body | 2 MiB |\n\n## DNS\n\n| Chain | 16 |\n")
+
+    def write_api(self, summary: str = "List", tag: str = "Auth", kind: str = "string") -> None:
+        get = {"tags": [tag], "summary": summary, "x-caller": "admin",
+               "parameters": [{"name": "limit", "in": "query"}, {"name": "X-Index", "in": "header"}]}
+        thing = {"type": "object", "properties": {"id": {"type": kind}}, "required": ["id"]}
+        self.write("docs/reference/openapi.json", json.dumps({
+            "paths": {"/a": {"get": get}}, "x-unix-socket-paths": {"/b/c": {"get": get}}, "components": {"schemas": {"Thing": thing}}}))
+
+    def test_the_route_tables_follow_the_openapi_file(self) -> None:
+        page = "docs/reference/api.md"
+        self.write_api()
+        self.write(page, "<!-- routes: Auth -->\n\n| old |\n\nProse.\n\n<!-- routes: Feeds, /b -->\n\n")
+        self.expect(f"{page}: older than docs/reference/openapi.json")
+        self.assertEqual(self.tidy("--fix")[0], 0)
+        self.assertRegex((self.tree / page).read_text(),
+                         r"(?s)-\|\n\| GET \| `/a` \| admin \| `limit` \| List \|\n\nProse.*-\|\n\| GET \| `/b/c` [^\n]*\n$")
+        self.write_api(summary="Show")
+        self.expect(f"{page}: older than")
+        self.write_api(tag="Other")
+        self.expect("no table takes GET /a")
+
+    def test_the_types_of_the_console_follow_the_openapi_file(self) -> None:
+        types = "console/src/lib/api_types.ts"
+        self.write_api()
+        self.write(types, "")
+        self.write("console/package-lock.json", "{}")  # The page of licences names it.
+        self.expect("json-schema-to-typescript is missing")
+        (self.tree / "console/node_modules").symlink_to(ROOT / "console/node_modules")
+        self.assertEqual(self.tidy("--fix")[0], 0)
+        self.assertIn("export interface Thing {\n\tid: string;\n}", (self.tree / types).read_text())
+        self.write_api(kind="integer")
+        self.expect(f"{types}: older than docs/reference/openapi.json")
 
     def test_a_page_names_only_files_that_exist(self):
         self.write("docs/internals/life-of-a-packet.md", "first `bpf/gone.h`, then [there](gone.md)\n")

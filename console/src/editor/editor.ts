@@ -7,6 +7,7 @@ import { type Diagnostic, linter, lintGutter, lintKeymap } from "@codemirror/lin
 import { searchKeymap } from "@codemirror/search";
 import { EditorState, type Text } from "@codemirror/state";
 import { EditorView, highlightActiveLine, highlightSpecialChars, keymap, lineNumbers } from "@codemirror/view";
+import type { PolicyDiagnostic } from "../lib/api_types";
 import { completePolicy } from "./completion";
 import { theme } from "./theme";
 
@@ -16,12 +17,6 @@ const LINT_DELAY_MS = 400;
 /** A longer document is validated only by the review, because each validation compiles all of it. */
 const LIVE_LINT_CHARACTERS_MAX = 1 << 20;
 
-export interface Problem {
-	severity: "error" | "warning";
-	message: string;
-	line?: number | null;
-	column?: number | null;
-}
 export interface Editor {
 	goTo(line: number): void;
 	destroy(): void;
@@ -30,13 +25,13 @@ interface Options {
 	text: string;
 	isReadOnly: boolean;
 	onChange(text: Text): void;
-	lint(text: string): Promise<Problem[]>;
-	onProblems(problems?: Problem[]): void;
+	lint(text: string): Promise<PolicyDiagnostic[]>;
+	onProblems(problems?: PolicyDiagnostic[]): void;
 }
 
 const nearestLine = (text: Text, number: number) => text.line(Math.max(1, Math.min(number, text.lines)));
 
-function diagnosticOf({ severity, message, line, column }: Problem, text: Text): Diagnostic {
+function diagnosticOf({ severity, message, line, column }: PolicyDiagnostic, text: Text): Diagnostic {
 	const { from, to } = nearestLine(text, line ?? 1);
 	return { severity, message, from: Math.min(to, from + Math.max(1, column ?? 1) - 1), to };
 }
@@ -44,8 +39,14 @@ function diagnosticOf({ severity, message, line, column }: Problem, text: Text):
 async function diagnose(view: EditorView, { lint, onProblems }: Options) {
 	const { doc } = view.state;
 	if (doc.length > LIVE_LINT_CHARACTERS_MAX) return [];
-	const problems = await lint(String(doc)).catch((error): Problem[] => [
-		{ severity: "warning", message: `The text was not checked. ${error.message}` },
+	const problems = await lint(String(doc)).catch((error): PolicyDiagnostic[] => [
+		{
+			severity: "warning",
+			message: `The text was not checked. ${error.message}`,
+			path: null,
+			line: null,
+			column: null,
+		},
 	]);
 	if (view.state.doc === doc) onProblems(problems);
 	return problems.map((problem) => diagnosticOf(problem, doc));

@@ -1,14 +1,9 @@
 // Tracks who is logged in, and what that user may do on this node.
+import type { AuthUser } from "./api_types";
 import { Store } from "./store";
 
-export interface User {
-	sub: string;
-	sa_id: string | null;
-	roles: string[];
-}
-
 /** The value is undefined until the appliance has answered, and null without a session. */
-export const user = new Store<User | null | undefined>(undefined);
+export const user = new Store<AuthUser | null | undefined>(undefined);
 export const nodeRole = new Store<"standalone" | "member" | "data-plane" | undefined>(undefined);
 
 export const ROLE_NAMES = { readonly: "Read-only", admin: "Administrator" };

@@ -1,5 +1,6 @@
 // Lists, adds and removes temporary blocks of addresses.
 import { write } from "../lib/api";
+import type { Block, EmittedEvent } from "../lib/api_types";
 import { useGet } from "../lib/resource";
 import { isAdmin } from "../lib/session";
 import { FormButton } from "../ui/dialog";
@@ -9,26 +10,12 @@ import { Empty, Loaded, toast } from "../ui/states";
 import { Table } from "../ui/table";
 import { UserName } from "../ui/user_name";
 
-interface Block {
-	network: string;
-	until: string;
-	by: string;
-	reason: string;
-	exempt: string[];
-}
-interface Emitted {
-	subject: string;
-	scope: "node" | "cluster" | "fabric";
-	warnings?: string[];
-	other_addresses?: string[];
-}
-
 const DURATIONS = { "15m": "15 minutes", "1h": "1 hour", "8h": "8 hours", "24h": "24 hours" };
 const SCOPES = { node: "on this node", cluster: "in the cluster", fabric: "in the fabric" };
 
 async function emit(verb: "block" | "unblock", event: Values) {
 	const response = await write("POST", "events", { topic: `${verb}.ip`, ...event });
-	const { subject, scope, warnings = [], other_addresses }: Emitted = await response.json();
+	const { subject, scope, warnings = [], other_addresses }: EmittedEvent = await response.json();
 	if (other_addresses?.length) warnings.push(`The same host also uses ${other_addresses.join(", ")}.`);
 	toast([`${subject} is ${verb}ed ${SCOPES[scope]}.`, ...warnings].join("\n"), warnings.length ? "warn" : "good");
 }

@@ -1,4 +1,5 @@
 // Lists who changed what, who logged in and who was refused.
+import type { Change } from "../lib/api_types";
 import { dateAndTime } from "../lib/format";
 import { setParameters, useUrl } from "../lib/router";
 import { PartialNotice } from "../ui/coverage";
@@ -8,9 +9,6 @@ import { usePages } from "../ui/pages";
 import { Search } from "../ui/search";
 import { Empty, Loaded } from "../ui/states";
 import { Table } from "../ui/table";
-
-type Change = Record<"kind" | "node" | "author" | "sub" | "peer" | "action" | "request" | "detail", string> &
-	Record<"time_ms" | "id", number>;
 
 const COLUMNS: Record<string, (change: Change) => preact.ComponentChildren> = {
 	Time: (change) => <span class="nowrap">{dateAndTime(change.time_ms)}</span>,

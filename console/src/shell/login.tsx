@@ -1,9 +1,10 @@
 // Logs a user in with a one-time link, a single sign-on provider or a token.
 import { useLayoutEffect, useState } from "preact/hooks";
 import { post, withQuery } from "../lib/api";
+import type { AuthUser, SsoChoice } from "../lib/api_types";
 import { useGet } from "../lib/resource";
 import { navigate, useUrl } from "../lib/router";
-import { nodeRole, type User, user } from "../lib/session";
+import { nodeRole, user } from "../lib/session";
 import { Field, Form } from "../ui/form";
 import { Logo } from "../ui/icon";
 import { Notice } from "../ui/states";
@@ -12,7 +13,7 @@ const pageAfterLogin = () => (location.pathname === "/login" ? "/" : location.pa
 
 async function logIn(route: string, credentials: object) {
 	nodeRole.set(undefined); // What the console can detect depends on the user.
-	user.set(await post<User>(`auth/${route}`, credentials));
+	user.set(await post<AuthUser>(`auth/${route}`, credentials));
 	navigate(pageAfterLogin(), "replaceState");
 }
 
@@ -41,7 +42,7 @@ function useFragment() {
 }
 
 export function Login() {
-	const providers = useGet<{ id: string; name: string }[]>("auth/sso/providers");
+	const providers = useGet<SsoChoice[]>("auth/sso/providers");
 	const { link, error, claims } = useFragment();
 	if (link)
 		return (

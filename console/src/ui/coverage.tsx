@@ -1,14 +1,10 @@
 // Loads answers that sum up the cluster, and warns when they lack some nodes.
 import { type ApiError, get } from "../lib/api";
+import type { AuditFindings } from "../lib/api_types";
 import { Notice } from "./states";
 
-export interface Coverage {
-	partial?: boolean;
-	node_errors?: { node_id: string; error: string }[];
-}
-export interface Envelope<T> extends Coverage {
-	items: T[];
-}
+export type Coverage = Partial<Pick<AuditFindings, "partial" | "node_errors">>;
+export type Envelope<T> = Coverage & { items: T[] };
 
 const SHOWN_ERRORS_MAX = 3;
 

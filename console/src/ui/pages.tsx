@@ -1,6 +1,7 @@
 // Loads a list that the appliance returns in pages, newest first.
 import { useState } from "preact/hooks";
 import { get, type Query, withQuery } from "../lib/api";
+import type { HistoryPage } from "../lib/api_types";
 import { dateAndTime, plural } from "../lib/format";
 import { useLoad } from "../lib/resource";
 import type { Envelope } from "./coverage";
@@ -10,7 +11,7 @@ import { ActionButton } from "./form";
 const EMPTY_PAGES_MAX = 10;
 const LOADED_ROWS_MAX = 50_000;
 
-type Page<T> = Envelope<T> & { next: string | null };
+type Page<T> = Envelope<T> & Pick<HistoryPage, "next">;
 
 async function loadPage<T>(path: string, query: Query, signal?: AbortSignal) {
 	let page = await get<Page<T>>(withQuery(path, query), signal);

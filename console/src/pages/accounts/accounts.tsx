@@ -1,6 +1,7 @@
 // Lists, creates, edits and disables service accounts.
 import { useState } from "preact/hooks";
 import { write } from "../../lib/api";
+import type { ServiceAccount } from "../../lib/api_types";
 import { useGet } from "../../lib/resource";
 import { isAdmin, ROLE_NAMES } from "../../lib/session";
 import { FormButton } from "../../ui/dialog";
@@ -10,9 +11,9 @@ import { Empty, Loaded } from "../../ui/states";
 import { Table } from "../../ui/table";
 import { UserName } from "../../ui/user_name";
 import { Sessions } from "./sessions";
-import { type Account, TokenPanel } from "./tokens";
+import { TokenPanel } from "./tokens";
 
-const AccountFields = ({ account }: { account?: Account }) => (
+const AccountFields = ({ account }: { account?: ServiceAccount }) => (
 	<>
 		<Field label="Name" name="name" defaultValue={account?.name} required />
 		<Field label="Description" name="description" defaultValue={account?.description ?? ""} />
@@ -20,7 +21,7 @@ const AccountFields = ({ account }: { account?: Account }) => (
 	</>
 );
 
-function AccountActions({ account }: { account: Account }) {
+function AccountActions({ account }: { account: ServiceAccount }) {
 	const path = `service-accounts/${account.id}`;
 	return (
 		<>
@@ -46,8 +47,8 @@ function AccountActions({ account }: { account: Account }) {
 }
 
 export function Accounts() {
-	const accounts = useGet<Account[]>("service-accounts", 15_000);
-	const [opened, setOpened] = useState<Account>();
+	const accounts = useGet<ServiceAccount[]>("service-accounts", 15_000);
+	const [opened, setOpened] = useState<ServiceAccount>();
 	const create = (
 		<FormButton
 			title="New account"

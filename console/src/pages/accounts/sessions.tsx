@@ -1,5 +1,6 @@
 // Lists the console sessions, and ends one of them or all of a user.
 import { write } from "../../lib/api";
+import type { Session } from "../../lib/api_types";
 import { useGet } from "../../lib/resource";
 import { ROLE_NAMES } from "../../lib/session";
 import { FormButton } from "../../ui/dialog";
@@ -7,16 +8,6 @@ import { Checkbox, type Values } from "../../ui/form";
 import { Card, Time } from "../../ui/layout";
 import { Empty, Loaded, toast, toastWarnings } from "../../ui/states";
 import { Table } from "../../ui/table";
-
-interface Session {
-	id: string;
-	sub: string;
-	name: string;
-	role: keyof typeof ROLE_NAMES;
-	method: string;
-	peer: string;
-	started: number;
-}
 
 async function end({ id, sub }: Session, { all }: Values) {
 	if (!all) return toastWarnings(await write("DELETE", `auth/sessions/${id}`));

@@ -1,6 +1,7 @@
 // Lists, creates and revokes the tokens of one service account.
 import { useState } from "preact/hooks";
 import { nowMs, write } from "../../lib/api";
+import type { ServiceAccount, ServiceAccountToken } from "../../lib/api_types";
 import { useGet } from "../../lib/resource";
 import { isAdmin, ROLE_NAMES } from "../../lib/session";
 import { Dialog, FormButton } from "../../ui/dialog";
@@ -9,28 +10,9 @@ import { Badge, Time } from "../../ui/layout";
 import { Empty, Loaded, Notice } from "../../ui/states";
 import { Table } from "../../ui/table";
 
-type Role = keyof typeof ROLE_NAMES;
-export interface Account {
-	id: string;
-	name: string;
-	description: string | null;
-	created_at: string;
-	created_by: string;
-	role: Role;
-	status: string;
-}
-interface Token {
-	id: string;
-	name: string | null;
-	expires_at: string | null;
-	last_used_at: string | null;
-	role: Role;
-	status: string;
-}
-
 const LIFETIMES = { "1d": "1 day", "30d": "30 days", "90d": "90 days", "365d": "1 year", "": "Unlimited" };
 
-const statusOf = ({ status, expires_at }: Token) =>
+const statusOf = ({ status, expires_at }: ServiceAccountToken) =>
 	status === "active" && expires_at && Date.parse(expires_at) < nowMs() ? "expired" : status;
 
 function NewSecret({ secret }: { secret: string }) {
@@ -49,15 +31,15 @@ function NewSecret({ secret }: { secret: string }) {
 	);
 }
 
-export function TokenPanel({ account, onClose }: { account: Account; onClose(): void }) {
+export function TokenPanel({ account, onClose }: { account: ServiceAccount; onClose(): void }) {
 	const path = `service-accounts/${account.id}/tokens`;
-	const tokens = useGet<Token[]>(path, 15_000);
+	const tokens = useGet<ServiceAccountToken[]>(path, 15_000);
 	const [secret, setSecret] = useState("");
 	const mint = async ({ ttl, ...values }: Values) => {
 		const response = await write("POST", path, { ...values, ...(ttl ? { ttl } : { eternal: true }) });
 		setSecret((await response.json()).token);
 	};
-	const revokeButton = (token: Token) =>
+	const revokeButton = (token: ServiceAccountToken) =>
 		statusOf(token) === "active" && (
 			<FormButton
 				label="Revoke"

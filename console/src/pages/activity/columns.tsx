@@ -1,5 +1,6 @@
 // Renders the cells that all views of the Activity page share.
 import { get, withQuery } from "../../lib/api";
+import type { DnsExplanation } from "../../lib/api_types";
 import { capitalised, service } from "../../lib/format";
 import { useLoad } from "../../lib/resource";
 import { Badge, Time } from "../../ui/layout";
@@ -23,10 +24,7 @@ const TONES = {
 async function passes(row: Row, client: string, signal: AbortSignal) {
 	if (row.address)
 		return explain(connectionOf(row, client), signal).then((answer) => answer.allowed && !isAudited(answer));
-	const answer = await get<{ allowed: boolean; audited: boolean }>(
-		withQuery("dns/explain", { name: row.hostname, client }),
-		signal,
-	);
+	const answer = await get<DnsExplanation>(withQuery("dns/explain", { name: row.hostname, client }), signal);
 	return answer.allowed && !answer.audited;
 }
 

@@ -1,37 +1,12 @@
 // Lists denied and audited traffic from the findings, which have one entry for each group and destination.
 import { get, withQuery } from "../../lib/api";
+import type { AuditFinding, HistoryRecord } from "../../lib/api_types";
 import { compact, protocolName } from "../../lib/format";
 import { type Envelope, getFindings } from "../../ui/coverage";
 import { COLUMNS } from "./columns";
 import { requiredValue } from "./filter";
-import { type HistoryRecord, historyRow } from "./history_rows";
+import { historyRow } from "./history_rows";
 import type { Row, View } from "./row";
-
-interface Finding {
-	finding_type: string;
-	policy_id: string | null;
-	source_group: string;
-	rule: string | null;
-	revision: number;
-	audited: boolean;
-	hostname: string | null;
-	fqdn: string | null;
-	sni: string | null;
-	dst_ip: string | null;
-	dst_port: number | null;
-	proto: number | null;
-	icmp_type: number | null;
-	icmp_code: number | null;
-	query_type: number | null;
-	last_seen: number;
-	count: number;
-	sample_src_ips: string[];
-	sample_workloads?: string[];
-	sample_requests?: string[];
-	reason?: string;
-	/** For an HTTP request, it starts with the method and the path. */
-	detail?: string;
-}
 
 /** The policy alone decides about these types, so an explanation can tell whether the traffic passes now. */
 const POLICY_TYPES = ["dns_deny", "l4_deny", "icmp_deny"];
@@ -42,7 +17,7 @@ const OTHER_TYPES: Record<string, Pick<Row, "verdict" | "detail">> = {
 	tls_deny: { verdict: "denied", detail: "The TLS server name did not match the address." },
 };
 
-function rowOf(finding: Finding): Row {
+function rowOf(finding: AuditFinding): Row {
 	const { finding_type: type, source_group: group, dst_ip, dst_port, proto, icmp_type, icmp_code } = finding;
 	const hostname = finding.hostname ?? finding.sni ?? finding.fqdn ?? "";
 	const [, method, path] = finding.detail?.match(/^([A-Z-]+) (\/\S*): /) ?? [];
@@ -132,7 +107,7 @@ export const DENIALS: View = {
 			host: isName ? host : null,
 		};
 		const types = [...POLICY_TYPES, ...Object.keys(OTHER_TYPES)].map((type) => `&finding_type=${type}`);
-		const answer = await getFindings<Envelope<Finding>>(
+		const answer = await getFindings<Envelope<AuditFinding>>(
 			"audit/findings",
 			withQuery("", query) + types.join(""),
 			signal,

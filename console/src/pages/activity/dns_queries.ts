@@ -1,24 +1,12 @@
 // Lists the most recent DNS queries. The appliance records them only while a client asks for this list.
 import { get, withQuery } from "../../lib/api";
+import type { DnsQuery } from "../../lib/api_types";
 import type { Envelope } from "../../ui/coverage";
 import { COLUMNS } from "./columns";
 import { requiredValue } from "./filter";
 import type { Row, View } from "./row";
 
-interface Query {
-	time_ms: number;
-	source_address: string;
-	hostname: string;
-	query_type: string;
-	response: string;
-	allowed: boolean;
-	audited: boolean;
-	group_name: string;
-	rule_name: string;
-	addresses: string[];
-}
-
-function rowsOf(queries: Query[]) {
+function rowsOf(queries: DnsQuery[]) {
 	let repeats = 0; // of the same millisecond
 	return queries.map((query, index): Row => {
 		repeats = queries[index - 1]?.time_ms === query.time_ms ? repeats + 1 : 0;
@@ -60,7 +48,7 @@ export const DNS_QUERIES: View = {
 			client: requiredValue(conditions, "client"),
 			name: requiredValue(conditions, "host").replace("*", ""),
 		};
-		const answer = await get<Envelope<Query>>(withQuery("dns/queries", query), signal);
+		const answer = await get<Envelope<DnsQuery>>(withQuery("dns/queries", query), signal);
 		return { ...answer, rows: rowsOf(answer.items) };
 	},
 };

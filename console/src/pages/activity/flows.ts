@@ -1,28 +1,10 @@
 // Lists the flows that this node forwards.
 import { get, nowMs, withQuery } from "../../lib/api";
+import type { Flow } from "../../lib/api_types";
 import { withUnit } from "../../lib/format";
 import { COLUMNS } from "./columns";
 import { isNetwork, requiredValue } from "./filter";
 import type { Row, View } from "./row";
-
-interface Flow {
-	inside_address: string;
-	inside_port: number;
-	remote_address: string;
-	remote_port: number;
-	protocol: string;
-	state: string;
-	direction: string;
-	idle_seconds: number;
-	is_copy?: boolean;
-	bytes_out: number;
-	bytes_in: number;
-	server_name: string;
-	hostname: string;
-	workload?: string;
-	group_name: string;
-	rule_name: string;
-}
 
 const rowOf = (flow: Flow, nowS: number): Row => ({
 	key: `${flow.protocol} ${flow.inside_address} ${flow.inside_port} ${flow.remote_address} ${flow.remote_port}`,

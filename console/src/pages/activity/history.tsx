@@ -1,6 +1,7 @@
 // Searches the stored history of all nodes, and exports it as CSV.
 import { useMemo, useState } from "preact/hooks";
 import { type Query, request, withQuery } from "../../lib/api";
+import type { HistoryRecord } from "../../lib/api_types";
 import { download } from "../../lib/download";
 import { compact, dateAndTime, withUnit } from "../../lib/format";
 import { setParameters, useUrl } from "../../lib/router";
@@ -13,7 +14,7 @@ import { Empty, Loaded, Notice, toast } from "../../ui/states";
 import { type Column, VirtualTable } from "../../ui/virtual_table";
 import { COLUMNS } from "./columns";
 import { parseFilter, problemOf } from "./filter";
-import { type HistoryRecord, type HistoryRow, historyQuery, historyRow } from "./history_rows";
+import { type HistoryRow, historyQuery, historyRow } from "./history_rows";
 import { RowPanel } from "./row_panel";
 
 const PAGE_ROWS = 500;

@@ -1,29 +1,8 @@
 // Converts the records of the history to rows, and the filter line to its parameters.
 import type { Query } from "../../lib/api";
+import type { HistoryRecord } from "../../lib/api_types";
 import { type Condition, isNetwork } from "./filter";
 import type { Row } from "./row";
-
-export interface HistoryRecord {
-	time_ms: number;
-	id: number;
-	node: string;
-	client: string;
-	workload: string;
-	kind: "connection" | "dns" | "request";
-	verdict: "allowed" | "audited" | "denied";
-	direction: string;
-	hostname: string;
-	address: string;
-	protocol: string;
-	port: number;
-	group: string;
-	rule: string;
-	detail: string;
-	count: number;
-	bytes_out: number;
-	bytes_in: number;
-	aggregated: boolean;
-}
 
 export type HistoryRow = Row & { record: HistoryRecord };
 

@@ -1,9 +1,10 @@
 // Shows what one client did in a period: its timeline, destinations and denials.
 import { nowMs, withQuery, write } from "../../lib/api";
+import type { Client, ClientDestination, ClientStep, ClientSummary } from "../../lib/api_types";
 import { capitalised, dateAndTime, duration, exact, withUnit } from "../../lib/format";
 import { useGet } from "../../lib/resource";
 import { isAdmin, mayWritePolicy } from "../../lib/session";
-import { type Coverage, PartialNotice } from "../../ui/coverage";
+import { PartialNotice } from "../../ui/coverage";
 import { FormButton } from "../../ui/dialog";
 import { Field } from "../../ui/form";
 import { Badge, Card, Page, Stat } from "../../ui/layout";
@@ -17,28 +18,7 @@ type Verdict = keyof typeof TONES;
 const VERDICTS = Object.keys(TONES) as Verdict[];
 const REFRESH_MS = 15_000;
 
-type Step = Record<Verdict | "time" | "bytes", number>;
-
-interface Destination {
-	name: string;
-	service: string;
-	direction: string;
-	verdict: Verdict;
-	count: number;
-	bytes_out: number;
-	bytes_in: number;
-	last_ms: number;
-}
-
-interface Summary extends Coverage {
-	step_s: number;
-	truncated: boolean;
-	timeline: Step[];
-	destinations: Destination[];
-	denials: Destination[];
-}
-
-function Timeline({ address, timeline, step_s }: Summary & { address: string }) {
+function Timeline({ address, timeline, step_s }: ClientSummary & { address: string }) {
 	const { since, until = nowMs() / 1000 } = usePeriod();
 	const start = since - (since % step_s);
 	const count = Math.floor((until - start) / step_s) + 1;
@@ -71,15 +51,15 @@ function Timeline({ address, timeline, step_s }: Summary & { address: string }) 
 	);
 }
 
-function Destinations({ title, address, rows }: { title: string; address: string; rows: Destination[] }) {
+function Destinations({ title, address, rows }: { title: string; address: string; rows: ClientDestination[] }) {
 	const period = usePeriod();
-	const link = ({ name, verdict, direction }: Destination) => (
+	const link = ({ name, verdict, direction }: ClientDestination) => (
 		<a href={withQuery("/activity/history", { q: `client=${address} host=${name}`, verdict, ...period })}>
 			{direction === "inbound" && "inbound from "}
 			{name || "many destinations"}
 		</a>
 	);
-	const outcome: Record<string, (row: Destination) => preact.ComponentChildren> =
+	const outcome: Record<string, (row: ClientDestination) => preact.ComponentChildren> =
 		rows[0]?.verdict === "allowed"
 			? { Sent: (row) => withUnit(row.bytes_out, "B"), Received: (row) => withUnit(row.bytes_in, "B") }
 			: { Verdict: ({ verdict }) => <Badge tone={TONES[verdict]}>{capitalised(verdict)}</Badge> };
@@ -104,12 +84,9 @@ function Destinations({ title, address, rows }: { title: string; address: string
 
 export function ClientPage({ address }: { address: string }) {
 	const period = usePeriod();
-	const client = useGet<Record<"name" | "label" | "workload" | "reverse_dns" | "group", string>>(
-		`clients/${address}`,
-		REFRESH_MS,
-	).data;
-	const summary = useGet<Summary>(withQuery(`clients/${address}/summary`, period), REFRESH_MS);
-	const total = (key: keyof Step) => summary.data?.timeline.reduce((sum, step) => sum + step[key], 0) ?? 0;
+	const client = useGet<Client>(`clients/${address}`, REFRESH_MS).data;
+	const summary = useGet<ClientSummary>(withQuery(`clients/${address}/summary`, period), REFRESH_MS);
+	const total = (key: keyof ClientStep) => summary.data?.timeline.reduce((sum, step) => sum + step[key], 0) ?? 0;
 	const actions = (
 		<>
 			{mayWritePolicy() && client && (

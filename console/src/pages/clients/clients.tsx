@@ -1,4 +1,5 @@
 // Lists the clients in the history, or shows the one in the URL.
+import type { ListedClient } from "../../lib/api_types";
 import { exact } from "../../lib/format";
 import { useGet } from "../../lib/resource";
 import { useParameter, useUrl } from "../../lib/router";
@@ -10,19 +11,10 @@ import { Table } from "../../ui/table";
 import { isNetwork } from "../activity/filter";
 import { ClientPage } from "./client";
 
-interface Listed {
-	address: string;
-	label: string;
-	workload: string;
-	group: string;
-	last_ms: number;
-	records: number;
-}
-
 function ClientList() {
-	const clients = useGet<Envelope<Listed>>("clients", 15_000);
+	const clients = useGet<Envelope<ListedClient>>("clients", 15_000);
 	const search = useParameter("q").trim().toLowerCase();
-	const matches = ({ address, label, workload, group }: Listed) =>
+	const matches = ({ address, label, workload, group }: ListedClient) =>
 		`${address} ${label} ${workload} ${group}`.toLowerCase().includes(search);
 	return (
 		<Page title="Clients" note="These machines were active most recently.">

@@ -1,13 +1,14 @@
 // Shows the settings with which a new node joins this cluster.
 import { useState } from "preact/hooks";
 import { get, withQuery } from "../../lib/api";
+import type { MemberConfig } from "../../lib/api_types";
 import { Dialog, FormButton } from "../../ui/dialog";
 import { Field, type Values } from "../../ui/form";
 
 export function AddMember() {
 	const [config, setConfig] = useState("");
 	const generate = async (values: Values) =>
-		setConfig((await get<{ lines: string[] }>(withQuery("cluster/member-config", values))).lines.join("\n"));
+		setConfig((await get<MemberConfig>(withQuery("cluster/member-config", values))).lines.join("\n"));
 	return (
 		<>
 			<FormButton title="Add a member" submit="Show settings" onSubmit={generate}>

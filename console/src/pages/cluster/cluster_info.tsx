@@ -1,4 +1,5 @@
 // Shows this node's view of its cluster. The node answers without a leader, and the last answer outlasts an error.
+import type { FabricInfo, ClusterInfo as RaftInfo } from "../../lib/api_types";
 import { useGet } from "../../lib/resource";
 import { mayViewCluster, nodeRole } from "../../lib/session";
 import { Page } from "../../ui/layout";
@@ -6,26 +7,23 @@ import { Empty, Loaded, Warnings } from "../../ui/states";
 import { AddMember } from "./add_member";
 import { ControlPlaneLink, DataPlanes } from "./data_planes";
 import { FabricCard, FabricHealth } from "./fabric";
-import { Leaderless, type Records } from "./leaderless";
-import { type Pair, PairCard } from "./pair";
-import { Raft, RaftHealth, type RaftInfo } from "./raft";
+import { Leaderless } from "./leaderless";
+import { PairCard } from "./pair";
+import { Raft, RaftHealth } from "./raft";
 
-interface Info extends RaftInfo {
-	warnings?: string[];
-	records?: Records;
-	pair?: Pair;
-}
+type Info = RaftInfo | FabricInfo;
+const isRaft = (info: Info): info is RaftInfo => info.nodes?.length > 0;
 
 const sections = (info: Info) => (
 	<>
 		{info.pair && <PairCard {...info.pair} />}
-		{info.nodes?.length > 0 && <Raft info={info} />}
+		{isRaft(info) && <Raft info={info} />}
 		{info.records && <Leaderless {...info.records} />}
 		<Warnings texts={info.warnings} />
 		{info.fabrics?.map((fabric) => (
 			<FabricCard key={fabric.name} {...fabric} />
 		))}
-		{info.nodes?.length > 0 && <DataPlanes />}
+		{isRaft(info) && <DataPlanes />}
 	</>
 );
 
@@ -59,7 +57,7 @@ function Content() {
 export const ClusterSummary = () => (
 	<div class="card">
 		<Loaded resource={useGet<Info>("cluster/info", 5000)}>
-			{(info) => (info.nodes?.length ? <RaftHealth {...info} /> : <FabricHealth fabrics={info.fabrics ?? []} />)}
+			{(info) => (isRaft(info) ? <RaftHealth {...info} /> : <FabricHealth fabrics={info.fabrics ?? []} />)}
 		</Loaded>
 	</div>
 );

@@ -1,5 +1,6 @@
 // Shows the data planes and the rollout of a control plane, and a data plane's connection to its control plane.
 import { write } from "../../lib/api";
+import type { DataPlane, DataPlaneStatus, DeliveryProgress, Rollout } from "../../lib/api_types";
 import { exact, plural } from "../../lib/format";
 import { useGet } from "../../lib/resource";
 import { isAdmin } from "../../lib/session";
@@ -7,42 +8,6 @@ import { FormButton } from "../../ui/dialog";
 import { Badge, Card, Properties, Time, type Tone } from "../../ui/layout";
 import { Headline, Loaded, Notice, Warnings } from "../../ui/states";
 import { Table } from "../../ui/table";
-
-interface DataPlane {
-	node_id: string;
-	hostname: string;
-	version: string;
-	config_version: number;
-	last_heartbeat: string;
-	status: string;
-	delivery: string;
-	why: string | null;
-	draining: boolean;
-	revoked?: boolean;
-	warnings?: { message: string }[];
-}
-interface Rollout {
-	stage: number;
-	stages: number;
-	percent: number;
-	waiting: string;
-	blocked?: boolean;
-}
-interface Progress {
-	version: number;
-	rollout: Rollout | null;
-	nodes: { total: number; applied: number };
-	incomplete: string | null;
-	warnings?: string[];
-}
-interface Subscription {
-	cp_address: string;
-	connected: boolean;
-	has_config: boolean;
-	config_version: number;
-	last_error: string | null;
-	last_reload_error: string | null;
-}
 
 const TONES: Record<string, Tone> = { applied: "good", held: "info", pending: "warn" };
 
@@ -69,7 +34,7 @@ function RolloutNotice({ stage, stages, percent, waiting, blocked }: Rollout) {
 	);
 }
 
-const progressOf = ({ version, rollout, nodes, incomplete, warnings = [] }: Progress) => (
+const progressOf = ({ version, rollout, nodes, incomplete, warnings = [] }: DeliveryProgress) => (
 	<>
 		{rollout && <RolloutNotice {...rollout} />}
 		<Warnings texts={[incomplete, ...warnings]} />
@@ -113,7 +78,7 @@ const tableOf = (nodes: DataPlane[]) => (
 );
 
 export function DataPlanes() {
-	const progress = useGet<Progress>("config/progress", 3000);
+	const progress = useGet<DeliveryProgress>("config/progress", 3000);
 	const hasNodes = Boolean(progress.data?.nodes.total);
 	const nodes = useGet<DataPlane[]>(hasNodes ? "/cluster/nodes" : null, 5000);
 	return (
@@ -126,7 +91,7 @@ export function DataPlanes() {
 
 export const ControlPlaneLink = () => (
 	<Card title="Control plane">
-		<Loaded resource={useGet<Subscription>("/cluster/status", 2000)}>
+		<Loaded resource={useGet<DataPlaneStatus>("/cluster/status", 2000)}>
 			{(link) => (
 				<>
 					<Headline tone={link.connected ? "good" : "warn"} title={link.connected ? "Connected" : "Not connected"}>

@@ -1,27 +1,9 @@
 // Shows the members of one gossip fabric.
+import type { Fabric } from "../../lib/api_types";
 import { duration } from "../../lib/format";
 import { Badge, Card, type Tone } from "../../ui/layout";
 import { Headline } from "../../ui/states";
 import { Table } from "../../ui/table";
-
-interface Member {
-	id: string;
-	uuid: string;
-	name: string;
-	is_self: boolean;
-	state: string;
-	zone: string;
-	version: string;
-	endpoint: string;
-	heard_ms_ago: number | null;
-	transports?: string[];
-}
-export interface Fabric {
-	name: string;
-	state: string;
-	members_up: number;
-	members: Member[];
-}
 
 const TONES: Record<string, Tone> = { alive: "good", suspect: "warn" };
 

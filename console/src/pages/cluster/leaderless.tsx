@@ -1,5 +1,6 @@
 // Shows how far the records of a leaderless cluster have spread, and the policy writes that lost a conflict.
 import { write } from "../../lib/api";
+import type { LeaderlessStatus } from "../../lib/api_types";
 import { plural } from "../../lib/format";
 import { isAdmin } from "../../lib/session";
 import { ActionButton } from "../../ui/form";
@@ -7,24 +8,9 @@ import { Badge, Card, Stat, Time } from "../../ui/layout";
 import { Notice } from "../../ui/states";
 import { Table } from "../../ui/table";
 import { UserName } from "../../ui/user_name";
-import { type Revision, useCurrentRevision } from "../policy/status";
+import { useCurrentRevision } from "../policy/status";
 
-interface Member {
-	id: string;
-	name: string;
-	endpoint: string;
-	up: boolean;
-	current: boolean;
-	fault: string | null;
-}
-export interface Records {
-	mode: string;
-	fabric: string;
-	members: Member[];
-	conflicts: Revision[];
-}
-
-const Conflicts = ({ conflicts }: Pick<Records, "conflicts">) => (
+const Conflicts = ({ conflicts }: Pick<LeaderlessStatus, "conflicts">) => (
 	<Card
 		title="Conflicts"
 		note="A concurrent write replaced these revisions."
@@ -44,7 +30,7 @@ const Conflicts = ({ conflicts }: Pick<Records, "conflicts">) => (
 	</Card>
 );
 
-export function Leaderless({ mode, fabric, members, conflicts }: Records) {
+export function Leaderless({ mode, fabric, members, conflicts }: LeaderlessStatus) {
 	const revision = useCurrentRevision();
 	const copies = members.filter((member) => member.up && member.current).length;
 	if (mode === "separate")

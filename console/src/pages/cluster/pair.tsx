@@ -1,5 +1,6 @@
 // Shows the roles and the lag of a failover pair, and starts or ends the maintenance of this node.
 import { write } from "../../lib/api";
+import type { Pair, PairNode } from "../../lib/api_types";
 import { exact } from "../../lib/format";
 import { useGet } from "../../lib/resource";
 import { isAdmin } from "../../lib/session";
@@ -7,24 +8,6 @@ import { FormButton } from "../../ui/dialog";
 import { ActionButton } from "../../ui/form";
 import { Badge, Card, Properties } from "../../ui/layout";
 import { Headline } from "../../ui/states";
-
-interface PairNode {
-	node: number;
-	role: string;
-	ready: boolean;
-	maintenance: boolean;
-	keepalived: string;
-	priority: number;
-}
-export interface Pair {
-	self: PairNode;
-	peer: PairNode | null;
-	in_sync: boolean;
-	lag_ms: number;
-	differences: string[];
-	warnings: string[];
-	peer_setup: string;
-}
 
 const roleOf = ({ node, role, ready, maintenance, keepalived }: PairNode) => (
 	<>

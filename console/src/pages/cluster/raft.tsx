@@ -1,55 +1,23 @@
 // Shows the health and the members of a Raft cluster.
 import { useRef } from "preact/hooks";
+import type { ClusterInfo, ClusterInfoNode, Fabric, MemberLabels } from "../../lib/api_types";
 import { duration, plural } from "../../lib/format";
 import { useGet } from "../../lib/resource";
 import type { Envelope } from "../../ui/coverage";
 import { Badge, Card, Stat, Time } from "../../ui/layout";
 import { Headline } from "../../ui/states";
 import { Table } from "../../ui/table";
-import type { Fabric } from "./fabric";
-
-interface Member {
-	node_id: string;
-	uuid: string;
-	endpoint: string;
-	version?: string | null;
-	role: string;
-	is_self: boolean;
-	status: string;
-	connected: boolean;
-	heard_ms: number | null;
-	dataplane_applied_rev: number | null;
-	policy_fault: string | null;
-	certificate_expires_at: string | null;
-}
-interface Labels {
-	uuid: string;
-	name: string;
-	zone: string;
-	version: string;
-}
-export interface RaftInfo {
-	leader: string | null;
-	term: number;
-	voter_count: number;
-	voters_connected: number;
-	quorum: number;
-	losses_survived: number;
-	policy_revision: number;
-	nodes: Member[];
-	fabrics?: Fabric[];
-}
 
 /** A member that stops answering keeps its last labels, or those that a fabric knows. */
 function useLabels(fabrics: Fabric[] = []) {
-	const known = useRef(new Map<string, Labels>()).current;
-	const { data } = useGet<Envelope<Labels>>("cluster/labels", 10_000);
+	const known = useRef(new Map<string, MemberLabels>()).current;
+	const { data } = useGet<Envelope<MemberLabels>>("cluster/labels", 10_000);
 	for (const labels of [...fabrics.flatMap((fabric) => fabric.members), ...(data?.items ?? [])])
 		known.set(labels.uuid, labels);
 	return known;
 }
 
-export function RaftHealth({ leader, nodes, voters_connected, quorum }: RaftInfo) {
+export function RaftHealth({ leader, nodes, voters_connected, quorum }: ClusterInfo) {
 	const missing = nodes.filter((member) => !member.connected).length;
 	const failing = nodes.filter((member) => member.policy_fault).length;
 	if (!leader || voters_connected < quorum)
@@ -77,7 +45,7 @@ export function RaftHealth({ leader, nodes, voters_connected, quorum }: RaftInfo
 	);
 }
 
-const state = ({ connected, status, heard_ms }: Member) =>
+const state = ({ connected, status, heard_ms }: ClusterInfoNode) =>
 	connected ? (
 		<Badge tone={status === "active" ? "good" : "warn"}>{status}</Badge>
 	) : (
@@ -87,9 +55,9 @@ const state = ({ connected, status, heard_ms }: Member) =>
 		</>
 	);
 
-export function Raft({ info }: { info: RaftInfo }) {
+export function Raft({ info }: { info: ClusterInfo }) {
 	const labels = useLabels(info.fabrics);
-	const nameOf = (member: Member) => labels.get(member.uuid)?.name || member.uuid.slice(0, 8);
+	const nameOf = (member: ClusterInfoNode) => labels.get(member.uuid)?.name || member.uuid.slice(0, 8);
 	const leader = info.nodes.find((member) => member.node_id === info.leader);
 	return (
 		<>

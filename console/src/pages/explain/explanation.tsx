@@ -1,6 +1,7 @@
 // Asks the appliance how it treats a connection, and offers a rule if the policy denies it.
 import { useState } from "preact/hooks";
 import { post } from "../../lib/api";
+import type { ExplainRequest, PacketExplanation } from "../../lib/api_types";
 import { capitalised } from "../../lib/format";
 import { useLoad } from "../../lib/resource";
 import { mayWritePolicy } from "../../lib/session";
@@ -9,54 +10,24 @@ import { Headline, Loaded } from "../../ui/states";
 import { RuleLink, THREAT_RULE } from "../policy/rule_link";
 import { useEnforcedRevision } from "../policy/status";
 import { ProposedRule } from "./proposed_rule";
-import { type SetMatch, SetMatches } from "./set_matches";
+import { SetMatches } from "./set_matches";
 
-export interface Connection {
-	source: string;
-	destination: string;
-	protocol: string;
-	source_port?: number;
-	destination_port?: number;
-	/** Only a URL as the destination has a method. */
-	method?: string;
-	icmp_type?: number;
-	icmp_code?: number;
-}
-
-interface Answer {
-	allowed: boolean;
-	policy_allows: boolean;
-	verdict: string;
-	why: string;
-	group: string;
-	rule: string;
-	mode: string;
-	revision: number;
-	ingress: string;
-	egress: string;
-	gateway: string;
-	external_address: string;
-	rejected?: boolean;
-	forward_to?: string;
-	sets?: SetMatch[];
-	grants?: { hostname: string }[];
-	hint?: string;
-	expired_grants?: { hostname: string }[];
-	dns?: { response: string; why: string; address?: string };
-	inspection?: { intercepted: boolean; needs_certificate: boolean; needs_response: boolean; reason: string };
-	block?: { network: string; reason: string; until: string };
-}
+export type Connection = ExplainRequest & { protocol: string };
 
 /** Without a source port the appliance evaluates port 0, which a rule for the usual client ports does not match. */
 const ASSUMED_SOURCE_PORT = 49152;
 
 export function explain(connection: Connection, signal: AbortSignal) {
 	const assumed = ["tcp", "udp"].includes(connection.protocol) ? ASSUMED_SOURCE_PORT : undefined;
-	return post<Answer>("policy/explain", { ...connection, source_port: connection.source_port ?? assumed }, signal);
+	return post<PacketExplanation>(
+		"policy/explain",
+		{ ...connection, source_port: connection.source_port ?? assumed },
+		signal,
+	);
 }
-export const isAudited = (answer: Answer) => answer.allowed && answer.mode === "audited";
+export const isAudited = (answer: PacketExplanation) => answer.allowed && answer.mode === "audited";
 
-function Verdict({ answer }: { answer: Answer }) {
+function Verdict({ answer }: { answer: PacketExplanation }) {
 	if (isAudited(answer))
 		return (
 			<Headline tone="warn" title="Passes only in audit mode">
@@ -87,7 +58,7 @@ const inspectionText = ({
 	reason,
 	needs_certificate,
 	needs_response,
-}: NonNullable<Answer["inspection"]>) =>
+}: NonNullable<PacketExplanation["inspection"]>) =>
 	[
 		intercepted ? "The proxy decides on each request." : "The TLS handshake decides, and nothing is decrypted.",
 		reason && `Reason: ${reason}.`,
@@ -97,7 +68,7 @@ const inspectionText = ({
 		.filter(Boolean)
 		.join(" ");
 
-function Details({ answer }: { answer: Answer }) {
+function Details({ answer }: { answer: PacketExplanation }) {
 	const { dns, block, group, rule } = answer;
 	return (
 		<Properties

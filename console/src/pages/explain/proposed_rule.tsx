@@ -1,11 +1,12 @@
 // Asks the appliance for the smallest rule that allows one connection, and reviews it.
 import { useState } from "preact/hooks";
 import { post } from "../../lib/api";
+import type { PolicyProposal } from "../../lib/api_types";
 import { service } from "../../lib/format";
 import { useLoad } from "../../lib/resource";
 import { Segments } from "../../ui/form";
 import { Loaded } from "../../ui/states";
-import { type Proposal, ProposalReview } from "../policy/apply";
+import { ProposalReview } from "../policy/apply";
 import type { Connection } from "./explanation";
 
 export function ProposedRule({
@@ -20,7 +21,9 @@ export function ProposedRule({
 	const [scope, setScope] = useState("group");
 	const [name, setName] = useState(hostname ?? "");
 	const question = { ...connection, hostname: name || undefined, scope };
-	const proposal = useLoad(JSON.stringify(question), (signal) => post<Proposal>("policy/propose", question, signal));
+	const proposal = useLoad(JSON.stringify(question), (signal) =>
+		post<PolicyProposal>("policy/propose", question, signal),
+	);
 	const group = proposal.data?.rules[0]?.group;
 	const message = `Allow ${name || connection.destination} on ${service(connection.protocol, connection.destination_port)}`;
 	return (

@@ -1,15 +1,7 @@
 // Lists the entries of sets, threat feeds and Kubernetes sources by which a group or a rule matched.
+import type { SetMatch } from "../../lib/api_types";
 import { capitalised } from "../../lib/format";
 import { Time } from "../../ui/layout";
-
-export interface SetMatch {
-	/** A threat feed or a Kubernetes source belongs to no set. */
-	set: string;
-	side: "source" | "destination";
-	entry: string;
-	origin: string;
-	expires: string | null;
-}
 
 export const SetMatches = ({ matches }: { matches: SetMatch[] }) => (
 	<>

@@ -1,11 +1,12 @@
 // Previews and stores a new feed. It replaces a feed of the same name only after a confirmation.
 import { useEffect, useRef, useState } from "preact/hooks";
 import { get, post, write } from "../../lib/api";
+import type { Feed, FeedVersion } from "../../lib/api_types";
 import { useLoad } from "../../lib/resource";
 import { Dialog } from "../../ui/dialog";
 import { Checkbox, Form, type Values, valuesOf } from "../../ui/form";
 import { Loaded, toast } from "../../ui/states";
-import { apiPathOf, type Feed, type Version } from "./feed";
+import { apiPathOf } from "./feed";
 import { FeedFields, requestOf } from "./feed_fields";
 import { VersionView } from "./version";
 
@@ -14,7 +15,7 @@ const NOT_PREVIEWED = ["name", "interval", "severity"];
 
 function Preview({ values, file }: { values: Values; file?: File }) {
 	const preview = useLoad("preview", async (signal) =>
-		post<Version>("feed-previews", await requestOf(values, file), signal),
+		post<FeedVersion>("feed-previews", await requestOf(values, file), signal),
 	);
 	const element = useRef<HTMLDivElement>(null);
 	useEffect(() => {

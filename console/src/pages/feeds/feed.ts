@@ -1,58 +1,9 @@
 // Defines a feed as the API shows it, and encodes a file for upload.
 import { withQuery } from "../../lib/api";
+import type { Feed, FeedVersion } from "../../lib/api_types";
 
 /** Base64 makes this the largest file that fits into a request of 32 MiB. */
 const UPLOAD_MAX_MIB = 23;
-
-export interface Omissions {
-	count: number;
-	examples: { position: number; what: string }[];
-}
-export interface Entry {
-	entry: string;
-	kind: "network" | "host" | "exception" | "url_host";
-	tcp_ports: number[];
-	udp_ports: number[];
-	expires: string | null;
-}
-export interface Version {
-	id: string;
-	format: string;
-	published: string | null;
-	networks: number;
-	hostnames: number;
-	alert_only: number;
-	ipv4_addresses: number;
-	ipv6_sites: number;
-	skipped: Omissions;
-	ignored?: Omissions;
-	reserved: Omissions;
-	never_blocked: Omissions;
-	warnings: string[];
-	/** Only a preview and the enforced version of a single feed have this sample. */
-	entries?: Entry[];
-}
-export interface Feed {
-	name: string;
-	/** The scheme and host of the URL, or "upload". */
-	source: string;
-	select: string[];
-	include_subdomains: boolean;
-	keep_reserved: boolean;
-	use_url_hosts: boolean;
-	interval_secs: number;
-	threat_severity: string;
-	state: "downloading" | "current" | "held" | "stale" | "empty";
-	problem: string;
-	last_attempt_at: string | null;
-	last_success_at: string | null;
-	next_attempt_at: string | null;
-	age_secs: number | null;
-	used_by: string[];
-	unused: boolean;
-	enforced: Version | null;
-	held: Version | null;
-}
 
 export const FEEDS_REFRESH_MS = 2000;
 export const STATE_TONES = { downloading: "info", current: "good", held: "warn", stale: "warn", empty: "bad" } as const;
@@ -60,7 +11,7 @@ export const STATE_TONES = { downloading: "info", current: "good", held: "warn",
 export const apiPathOf = (name: string) => `feeds/${encodeURIComponent(name)}`;
 export const pageOf = (name: string) => withQuery("/feeds", { name });
 export const isUploaded = (feed: Feed) => feed.source === "upload";
-export const entryCount = (version: Version) => version.networks + version.hostnames;
+export const entryCount = (version: FeedVersion) => version.networks + version.hostnames;
 
 export function base64Of(file?: File) {
 	return new Promise<string>((resolve, reject) => {

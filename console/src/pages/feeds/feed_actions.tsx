@@ -1,10 +1,11 @@
 // Refreshes, approves and deletes a feed.
 import { useState } from "preact/hooks";
 import { write } from "../../lib/api";
+import type { Feed } from "../../lib/api_types";
 import { FormButton } from "../../ui/dialog";
 import { ActionButton, FileField } from "../../ui/form";
 import { toast } from "../../ui/states";
-import { apiPathOf, base64Of, type Feed, isUploaded } from "./feed";
+import { apiPathOf, base64Of, isUploaded } from "./feed";
 
 function UploadButton({ name }: { name: string }) {
 	const [file, setFile] = useState<File>();

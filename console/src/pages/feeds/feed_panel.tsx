@@ -1,4 +1,5 @@
 // Shows one feed in a side panel, with its enforced version and a version that awaits approval.
+import type { Feed } from "../../lib/api_types";
 import { capitalised, duration } from "../../lib/format";
 import { useGet } from "../../lib/resource";
 import { mayWritePolicy } from "../../lib/session";
@@ -6,7 +7,7 @@ import { Dialog } from "../../ui/dialog";
 import { Badge, Properties, Time } from "../../ui/layout";
 import { Loaded, Notice } from "../../ui/states";
 import { Severity } from "../threats/severity";
-import { apiPathOf, FEEDS_REFRESH_MS, type Feed, isUploaded, STATE_TONES } from "./feed";
+import { apiPathOf, FEEDS_REFRESH_MS, isUploaded, STATE_TONES } from "./feed";
 import { ApproveButton } from "./feed_actions";
 import { VersionView } from "./version";
 

@@ -1,6 +1,7 @@
 // Lists the feeds with their state. The URL parameter `name` opens one of them.
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
+import type { Feed } from "../../lib/api_types";
 import { capitalised, duration, exact } from "../../lib/format";
 import { useGet } from "../../lib/resource";
 import { setParameters, useParameter } from "../../lib/router";
@@ -11,7 +12,7 @@ import { Empty, Loaded, Notice } from "../../ui/states";
 import { Table } from "../../ui/table";
 import { Severity } from "../threats/severity";
 import { AddFeed } from "./add_feed";
-import { entryCount, FEEDS_REFRESH_MS, type Feed, pageOf, STATE_TONES } from "./feed";
+import { entryCount, FEEDS_REFRESH_MS, pageOf, STATE_TONES } from "./feed";
 import { FeedActions } from "./feed_actions";
 import { FeedPanel } from "./feed_panel";
 

@@ -1,16 +1,17 @@
 // Shows what the appliance takes from one version of a list, and what it leaves out.
+import type { FeedEntry, FeedOmissions, FeedVersion } from "../../lib/api_types";
 import { exact, plural } from "../../lib/format";
 import { Properties, Time } from "../../ui/layout";
 import { Warnings } from "../../ui/states";
 import { Table } from "../../ui/table";
-import { type Entry, entryCount, type Omissions, type Version } from "./feed";
+import { entryCount } from "./feed";
 
 const KINDS = { network: "network", host: "hostname", exception: "exception", url_host: "host of a URL" };
 
-const portsOf = ({ tcp_ports, udp_ports }: Entry) =>
+const portsOf = ({ tcp_ports, udp_ports }: FeedEntry) =>
 	[...tcp_ports.map((port) => `tcp/${port}`), ...udp_ports.map((port) => `udp/${port}`)].join(", ") || "all";
 
-const coverageOf = ({ ipv4_addresses, ipv6_sites }: Version) =>
+const coverageOf = ({ ipv4_addresses, ipv6_sites }: FeedVersion) =>
 	[
 		ipv4_addresses && `${exact(ipv4_addresses)} IPv4 ${ipv4_addresses === 1 ? "address" : "addresses"}`,
 		ipv6_sites && `${plural(ipv6_sites, "IPv6 network")} of 48 bits`,
@@ -18,7 +19,7 @@ const coverageOf = ({ ipv4_addresses, ipv6_sites }: Version) =>
 		.filter(Boolean)
 		.join(", ");
 
-function Omitted({ title, omissions: { count, examples } }: { title: string; omissions: Omissions }) {
+function Omitted({ title, omissions: { count, examples } }: { title: string; omissions: FeedOmissions }) {
 	if (!count) return null;
 	return (
 		<details>
@@ -36,7 +37,7 @@ function Omitted({ title, omissions: { count, examples } }: { title: string; omi
 	);
 }
 
-const Sample = ({ entries, total }: { entries: Entry[]; total: number }) => (
+const Sample = ({ entries, total }: { entries: FeedEntry[]; total: number }) => (
 	<details open>
 		<summary>{entries.length < total ? `Sample of ${entries.length} entries` : "All entries"}</summary>
 		<Table
@@ -53,7 +54,7 @@ const Sample = ({ entries, total }: { entries: Entry[]; total: number }) => (
 	</details>
 );
 
-export const VersionView = ({ title, version }: { title: string; version: Version }) => (
+export const VersionView = ({ title, version }: { title: string; version: FeedVersion }) => (
 	<section class="stack tight" aria-label={title}>
 		<h3>{title}</h3>
 		<Warnings texts={version.warnings} />

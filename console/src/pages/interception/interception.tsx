@@ -1,5 +1,6 @@
 // Shows the state of the proxy and of the interception CA, and guides through a rotation.
 import { nowMs, write } from "../../lib/api";
+import type { InterceptCa, InterceptCaStatus, NodeStatus } from "../../lib/api_types";
 import { capitalised } from "../../lib/format";
 import { useGet } from "../../lib/resource";
 import { mayWritePolicy, nodeRole } from "../../lib/session";
@@ -8,25 +9,12 @@ import { FormButton } from "../../ui/dialog";
 import { Badge, Card, Page, Properties, Time } from "../../ui/layout";
 import { Empty, Loaded, Notice, Warnings } from "../../ui/states";
 import { Table } from "../../ui/table";
-import type { NodeStatus } from "../overview/readiness";
 import { AddCa, CA_PATH } from "./add_ca";
 
 const REFRESH_MS = 5000;
 const CHECKS = { service_plane: "Proxy", interception_ca: "Signing certificate" };
 
-interface Ca {
-	fingerprint_sha256: string;
-	certificate_sha256?: string;
-	subject?: string;
-	not_after?: string;
-	warnings?: string[];
-}
-interface CaStatus extends Ca {
-	configured: boolean;
-	next?: Ca;
-	previous?: Ca;
-}
-type CaRow = Ca & { state: "active" | "next" | "previous" };
+type CaRow = InterceptCa & { state: "active" | "next" | "previous" };
 
 const STEPS = {
 	Activate: [
@@ -62,7 +50,7 @@ const stepButtons = ({ state }: CaRow) =>
 		);
 	});
 
-function rowsOf(status: CaStatus) {
+function rowsOf(status: InterceptCaStatus) {
 	const all = { active: status.configured ? status : undefined, next: status.next, previous: status.previous };
 	return Object.entries(all).flatMap(([state, ca]) => (ca ? [{ ...ca, state } as CaRow] : []));
 }
@@ -74,7 +62,7 @@ const stateBadge = ({ state, not_after }: CaRow) =>
 		<Badge tone={state === "active" ? "good" : "info"}>{state}</Badge>
 	);
 
-const caTable = (status: CaStatus) => (
+const caTable = (status: InterceptCaStatus) => (
 	<>
 		{status.next && <Notice tone="info">Install the downloaded file on all clients. Then activate the next CA.</Notice>}
 		{status.previous && <Notice tone="info">The new CA signs. When all clients work, retire the previous CA.</Notice>}
@@ -110,7 +98,7 @@ const caTable = (status: CaStatus) => (
 );
 
 function Authorities() {
-	const status = useGet<CaStatus>(CA_PATH, REFRESH_MS);
+	const status = useGet<InterceptCaStatus>(CA_PATH, REFRESH_MS);
 	const { data } = status;
 	const actions = data && (
 		<>

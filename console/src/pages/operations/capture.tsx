@@ -1,6 +1,7 @@
 // Runs a packet capture on this node, and saves it as a pcapng file.
 import { useState } from "preact/hooks";
 import { post, request, withQuery } from "../../lib/api";
+import type { CaptureSummary, StartedCapture } from "../../lib/api_types";
 import { download } from "../../lib/download";
 import { plural, withUnit } from "../../lib/format";
 import { ActionButton, Field, Form, Select, type Values } from "../../ui/form";
@@ -11,14 +12,13 @@ import { toast } from "../../ui/states";
 const FILE_BYTES_MAX = 64 << 20;
 
 async function capture(values: Values, onProgress: (running: { id: string; bytes: number }) => void) {
-	const { id } = await post<{ id: string }>(withQuery("captures", { ...values, size: FILE_BYTES_MAX }), undefined);
+	const { id } = await post<StartedCapture>(withQuery("captures", { ...values, size: FILE_BYTES_MAX }), undefined);
 	const parts: Blob[] = [];
 	try {
 		for (let bytes = 0; ; bytes += parts.at(-1)?.size ?? 0) {
 			onProgress({ id, bytes });
 			const response = await request(`captures/${id}?offset=${bytes}`);
-			if (response.headers.get("content-type")?.includes("json"))
-				return (await response.json()) as { packets: number; lost: number };
+			if (response.headers.get("content-type")?.includes("json")) return (await response.json()) as CaptureSummary;
 			parts.push(await response.blob());
 		}
 	} finally {

@@ -1,5 +1,6 @@
 // Shows the interfaces of this node, and downloads a packet capture, a backup or a sysdump.
 import { nowMs, request } from "../../lib/api";
+import type { OwnNode } from "../../lib/api_types";
 import { download } from "../../lib/download";
 import { useGet } from "../../lib/resource";
 import { isAdmin, mayWritePolicy } from "../../lib/session";
@@ -8,19 +9,6 @@ import { Badge, Card, Page } from "../../ui/layout";
 import { Empty, Loaded } from "../../ui/states";
 import { Table } from "../../ui/table";
 import { Capture } from "./capture";
-
-export interface OwnNode {
-	name: string;
-	interfaces: {
-		name: string;
-		side: string;
-		fault: string;
-		mtu: number;
-		addresses: string[];
-		networks: string[];
-		gateways: string[];
-	}[];
-}
 
 async function saveArchive(path: string, name: string, extension: string, headers?: Record<string, string>) {
 	const response = await request(path, { method: "POST", headers });

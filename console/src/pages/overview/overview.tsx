@@ -1,5 +1,6 @@
 // Answers the first questions of an incident: is the node ready, what passes, what is denied, and what changed last.
 import { withQuery } from "../../lib/api";
+import type { DeniedCount, NodeStatus, OwnNode, Talker, TrafficHistory } from "../../lib/api_types";
 import { compact, exact, identifierAsWords, withUnit } from "../../lib/format";
 import { useGet } from "../../lib/resource";
 import { setParameters, useParameter } from "../../lib/router";
@@ -11,11 +12,10 @@ import { Empty, Headline, Loaded } from "../../ui/states";
 import { UserName } from "../../ui/user_name";
 import { ClusterSummary } from "../cluster/cluster_info";
 import { PairSummary } from "../cluster/pair";
-import type { OwnNode } from "../operations/operations";
 import { useRevisions } from "../policy/status";
 import { TrafficChart } from "./chart";
-import { type History, RANGES_S, type Range, REFRESH_MS, useHistory } from "./history";
-import { type NodeStatus, Readiness } from "./readiness";
+import { RANGES_S, type Range, REFRESH_MS, useHistory } from "./history";
+import { Readiness } from "./readiness";
 
 const RANKING_ROWS = 5;
 const RANGE_NAMES: Record<Range, string> = { "15m": "15 min", "1h": "1 hour", "24h": "24 hours" };
@@ -48,10 +48,7 @@ function Ranking({ rows, isTraffic }: { rows: Ranked[]; isTraffic?: boolean }) {
 }
 
 function TopTalkers({ range }: { range: Range }) {
-	const talkers = useGet<Envelope<{ address: string; label: string; bytes: number }>>(
-		withQuery("traffic/talkers", { range }),
-		3 * REFRESH_MS,
-	);
+	const talkers = useGet<Envelope<Talker>>(withQuery("traffic/talkers", { range }), 3 * REFRESH_MS);
 	return (
 		<Card title="Top talkers">
 			{talkers.error?.status === 409 ? (
@@ -74,7 +71,7 @@ function TopTalkers({ range }: { range: Range }) {
 	);
 }
 
-function dropReasons({ items }: History): Ranked[] {
+function dropReasons({ items }: TrafficHistory): Ranked[] {
 	const totals = new Map<string, number>();
 	for (const [verdict, count] of items.flatMap((step) => Object.entries(step.verdicts)))
 		if (/^(denied|dropped)_/.test(verdict)) totals.set(verdict, count + (totals.get(verdict) ?? 0));
@@ -104,7 +101,7 @@ const LastChange = () => (
 	</Loaded>
 );
 
-function Totals({ history, status, range }: { history?: History; status?: NodeStatus; range: Range }) {
+function Totals({ history, status, range }: { history?: TrafficHistory; status?: NodeStatus; range: Range }) {
 	const total = (key: "allowed" | "denied" | "denied_queries") =>
 		history && compact(history.items.reduce((sum, step) => sum + step[key], 0));
 	const last = history?.items.at(-1);
@@ -135,10 +132,7 @@ export function Overview() {
 	const status = useGet<NodeStatus>("status", REFRESH_MS);
 	const node = useGet<OwnNode>("node").data;
 	const history = useHistory(range);
-	const denied = useGet<Envelope<Ranked & { kind: string }>>(
-		withQuery("traffic/denied", { range, limit: RANKING_ROWS }),
-		REFRESH_MS,
-	);
+	const denied = useGet<Envelope<DeniedCount>>(withQuery("traffic/denied", { range, limit: RANKING_ROWS }), REFRESH_MS);
 	const topDenied = (kind: string, filterKey: string) => (
 		<Card title={`Top denied ${kind}s`}>
 			<Loaded resource={denied}>

@@ -1,17 +1,8 @@
 // Says whether this node is ready, or which checks fail and why.
+import type { NodeStatus } from "../../lib/api_types";
 import { identifierAsWords } from "../../lib/format";
 import type { Resource } from "../../lib/resource";
 import { Headline, Loaded } from "../../ui/states";
-
-export interface NodeStatus {
-	version: string;
-	ready: boolean;
-	mode?: string;
-	snat?: string;
-	checks: { name: string; ok: boolean; detail: string }[];
-	ports: { interface: string; side: string }[];
-	dataplane: { active_flows: number } | null;
-}
 
 function Checks({ ready, checks }: NodeStatus) {
 	const failing = checks.filter((check) => !check.ok);

@@ -1,7 +1,6 @@
 // Reviews a draft or a proposal and applies it. The write fails if the policy changes after the review.
-
-import type { Problem } from "../../editor/editor";
 import { post, withQuery, write } from "../../lib/api";
+import type { PolicyDiagnostic, PolicyLint, PolicyProposal } from "../../lib/api_types";
 import { useLoad } from "../../lib/resource";
 import { navigate } from "../../lib/router";
 import { Field, Form, Select, type Values } from "../../ui/form";
@@ -19,15 +18,7 @@ const CONFIRM_TIMES_S = {
 };
 const PROBLEMS_MAX = 20;
 
-export interface Proposal {
-	revision: number;
-	document: string;
-	notes: string[];
-	rules: { group: string }[];
-}
-
-export const lint = (text: string, signal?: AbortSignal) =>
-	post<{ valid: boolean; diagnostics: Problem[] }>("policy/lint", text, signal);
+export const lint = (text: string, signal?: AbortSignal) => post<PolicyLint>("policy/lint", text, signal);
 
 async function merged(base: string, mine: string, theirs: string) {
 	const [{ mergeTexts }, { mergeLines }] = await Promise.all([loadDocumentModule(), loadEditorModule()]);
@@ -54,7 +45,7 @@ function openInEditor(text: string, revision: number, base?: string) {
 	navigate("/policy/editor");
 }
 
-async function apply(text: string, revision: number, reviewed: Problem[], { message, confirm }: Values) {
+async function apply(text: string, revision: number, reviewed: PolicyDiagnostic[], { message, confirm }: Values) {
 	const { headers, body } = await write("PUT", withQuery("policy", { message, confirm, wait: "all" }), text, {
 		"if-match": `"${revision}"`,
 	});
@@ -161,7 +152,7 @@ export function ProposalReview({
 	message,
 	onApplied,
 }: {
-	proposal: Proposal;
+	proposal: PolicyProposal;
 	message: string;
 	onApplied(): void;
 }) {

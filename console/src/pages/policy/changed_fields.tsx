@@ -1,15 +1,9 @@
 // Lists the changed fields of sets, groups and rules. Example packets cannot show a swapped feed or an HTTP path.
+import type { FieldChange } from "../../lib/api_types";
 import { plural } from "../../lib/format";
 import { Badge } from "../../ui/layout";
 
 const FIELDS_MAX = 50;
-
-export interface FieldChange {
-	path: string;
-	field: string;
-	from: unknown;
-	to: unknown;
-}
 
 function wordsOf(value: unknown): string {
 	if (value == null) return "not set";

@@ -1,6 +1,7 @@
 // Edits the policy as YAML. A new revision replaces the text only while there is no draft.
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import type { Editor, Problem } from "../../editor/editor";
+import type { Editor } from "../../editor/editor";
+import type { PolicyDiagnostic } from "../../lib/api_types";
 import { plural } from "../../lib/format";
 import { useLoad } from "../../lib/resource";
 import { useUrl } from "../../lib/router";
@@ -19,7 +20,7 @@ async function loadEditor(signal: AbortSignal) {
 	return { createEditor, current };
 }
 
-function ProblemSummary({ problems, goTo }: { problems?: Problem[]; goTo(line: number): void }) {
+function ProblemSummary({ problems, goTo }: { problems?: PolicyDiagnostic[]; goTo(line: number): void }) {
 	if (!problems) return <Badge>Not checked yet</Badge>;
 	const errors = problems.filter((problem) => problem.severity === "error");
 	const first = errors[0] ?? problems[0];
@@ -37,7 +38,7 @@ function ProblemSummary({ problems, goTo }: { problems?: Problem[]; goTo(line: n
 function Text({ createEditor, current }: Awaited<ReturnType<typeof loadEditor>>) {
 	const box = useRef<HTMLDivElement>(null);
 	const editor = useRef<Editor>(null);
-	const [problems, setProblems] = useState<Problem[]>();
+	const [problems, setProblems] = useState<PolicyDiagnostic[]>();
 	const { line, group = "", rule } = Object.fromEntries(useUrl().searchParams);
 	const isReadOnly = !mayWritePolicy();
 	useLayoutEffect(() => {

@@ -1,58 +1,39 @@
 // Shows what a policy would change: its text, the traffic that it treats differently, current flows and its tests.
 import { useMemo } from "preact/hooks";
 import { post } from "../../lib/api";
+import type { ExamplePacket, PacketOutcome, PolicyDifference, PolicyTestRun } from "../../lib/api_types";
 import { exact, plural, service } from "../../lib/format";
 import { useLoad } from "../../lib/resource";
 import { Badge } from "../../ui/layout";
 import { Loaded, Notice } from "../../ui/states";
-import type { Connection } from "../explain/explanation";
-import { ChangedFields, type FieldChange } from "./changed_fields";
+import { ChangedFields } from "./changed_fields";
 import { loadEditorModule } from "./draft";
 
 const DIFF_LINES_MAX = 1000;
 const FAILED_TESTS_MAX = 20;
 
-type Packet = Connection & { hostname?: string; inbound?: boolean; any_external_address?: boolean };
-interface Outcome {
-	allowed: boolean;
-	group: string;
-	rejected?: boolean;
-	forward_to?: string;
-}
-interface Difference {
-	equivalent: boolean;
-	fields: FieldChange[];
-	closes_everything: boolean;
-	flows: { active: number; judged: number; ending: number } | null;
-	ending_flows?: Packet[];
-	examples: { packet: Packet; from: Outcome; to: Outcome }[];
-}
-interface TestRun {
-	tests: { name: string; passed: boolean; detail: string }[];
-}
-
 async function loadEffect(text: string, signal: AbortSignal) {
 	const [difference, { tests }] = await Promise.all([
-		post<Difference>("policy/diff", text, signal),
-		post<TestRun>("policy/test", text, signal),
+		post<PolicyDifference>("policy/diff", text, signal),
+		post<PolicyTestRun>("policy/test", text, signal),
 	]);
 	return { difference, tests };
 }
 
-const hostOf = (packet: Packet) =>
+const hostOf = (packet: ExamplePacket) =>
 	packet.any_external_address ? "external address" : packet.hostname || packet.destination;
-const target = (packet: Packet) => `${hostOf(packet)} ${service(packet.protocol, packet.destination_port)}`;
-const describe = (packet: Packet) => `${packet.source} → ${target(packet)}`;
-const clientsOf = (packet: Packet, { group }: Outcome) =>
+const target = (packet: ExamplePacket) => `${hostOf(packet)} ${service(packet.protocol, packet.destination_port)}`;
+const describe = (packet: ExamplePacket) => `${packet.source} → ${target(packet)}`;
+const clientsOf = (packet: ExamplePacket, { group }: PacketOutcome) =>
 	group && group !== "default" ? `in group ${group}` : `for clients such as ${packet.source}`;
 
-function handling({ allowed, rejected, forward_to }: Outcome) {
+function handling({ allowed, rejected, forward_to }: PacketOutcome) {
 	if (forward_to) return `forwarded to ${forward_to}`;
 	if (allowed) return "allowed";
 	return rejected ? "rejected" : "dropped";
 }
 
-function detailsOf(packet: Packet, from: Outcome, to: Outcome) {
+function detailsOf(packet: ExamplePacket, from: PacketOutcome, to: PacketOutcome) {
 	const side = to.allowed ? to : from;
 	const clients = packet.inbound ? `inbound, from sources such as ${packet.source}` : clientsOf(packet, side);
 	if (from.allowed === to.allowed) return `${clients}: was ${handling(from)}, now ${handling(to)}`;
@@ -85,7 +66,7 @@ export function TextDiff({ from, to }: { from: string; to: string }) {
 	);
 }
 
-function FlowEffect({ flows, ending_flows }: Difference) {
+function FlowEffect({ flows, ending_flows }: PolicyDifference) {
 	if (!flows) return <Notice tone="info">The effect on current flows is unknown.</Notice>;
 	return (
 		<Notice tone={flows.ending ? "warn" : "good"}>
@@ -102,7 +83,7 @@ function FlowEffect({ flows, ending_flows }: Difference) {
 	);
 }
 
-function TestResults({ tests }: TestRun) {
+function TestResults({ tests }: Pick<PolicyTestRun, "tests">) {
 	const failed = tests.filter((test) => !test.passed);
 	if (!tests.length) return <Notice tone="info">The policy has no tests.</Notice>;
 	return (
@@ -122,7 +103,7 @@ export const Effect = ({ text }: { text: string }) => (
 	<Loaded resource={useLoad(text, (signal) => loadEffect(text, signal))}>{effectOf}</Loaded>
 );
 
-function effectOf({ difference, tests }: TestRun & { difference: Difference }) {
+function effectOf({ difference, tests }: Awaited<ReturnType<typeof loadEffect>>) {
 	return (
 		<div class="stack tight">
 			<h3>Effect</h3>

@@ -1,9 +1,10 @@
 // Shows the policy table. The appliance searches, sorts and pages the rules of other views and of a large policy.
 import { withQuery } from "../../lib/api";
+import type { RulePage, RuleUsage } from "../../lib/api_types";
 import { exact, plural } from "../../lib/format";
 import { useGet } from "../../lib/resource";
 import { setParameters, useUrl } from "../../lib/router";
-import { type Envelope, PartialNotice } from "../../ui/coverage";
+import { PartialNotice } from "../../ui/coverage";
 import { Segments } from "../../ui/form";
 import { Time } from "../../ui/layout";
 import { Search } from "../../ui/search";
@@ -16,23 +17,7 @@ import { PolicyTable } from "./table/policy_table";
 const PAGE_RULES = 50;
 const VIEWS = { "": "In order", hits: "Most hits", last_used: "Last used", unused: "Unused" };
 
-export interface RuleUse {
-	group: string;
-	rule: string;
-	action: string;
-	hits: number;
-	last_used: number | null;
-	counted_since: number | null;
-}
-interface Rule extends RuleUse {
-	mode: string;
-	match: Record<string, unknown>;
-	line: number | null;
-	expires?: string | null;
-	enabled: boolean;
-}
-
-const COLUMNS: Record<string, (rule: Rule) => preact.ComponentChildren> = {
+const COLUMNS: Record<string, (rule: RuleUsage) => preact.ComponentChildren> = {
 	Rule: ({ group, rule, line }) => (
 		<a href={withQuery("/policy/editor", { group, rule, line })}>
 			<strong>{rule}</strong>
@@ -78,10 +63,7 @@ function RuleList() {
 		limit: PAGE_RULES,
 		...(view === "unused" ? { unused: "true" } : { sort: view }),
 	};
-	const rules = useGet<Envelope<Rule> & { revision: number; total: number; notes?: string[] }>(
-		withQuery("policy/rules", query),
-		5000,
-	);
+	const rules = useGet<RulePage>(withQuery("policy/rules", query), 5000);
 	const empty = search ? (
 		<Empty icon="search" title="No rule matches">
 			<a href="/policy">Show all rules</a>

@@ -1,6 +1,7 @@
 // Follows the policy revision for all pages, and shows the countdown of a change that awaits confirmation.
 import { useEffect, useRef } from "preact/hooks";
 import { get, nowMs, write } from "../../lib/api";
+import type { PolicyRevision, PolicyStatus, UnconfirmedRevision } from "../../lib/api_types";
 import { useGet, useLoad, useSecondTick } from "../../lib/resource";
 import { mayWritePolicy, user } from "../../lib/session";
 import { Store, useStore } from "../../lib/store";
@@ -8,31 +9,12 @@ import { ActionButton } from "../../ui/form";
 import { Notice, toast } from "../../ui/states";
 import { UserName } from "../../ui/user_name";
 
-interface Unconfirmed {
-	revision: number;
-	previous_revision: number;
-	deadline: string;
-}
-interface PolicyStatus {
-	revision: number;
-	enforced_revision: number;
-	confirm: Unconfirmed | null;
-	last_error: string | null;
-}
-export interface Revision {
-	revision: number;
-	time: string;
-	author: string;
-	message: string;
-	source: string;
-}
-
 const currentRevision = new Store(0);
 const enforcedRevision = new Store(0);
 export const useCurrentRevision = () => useStore(currentRevision);
 export const useEnforcedRevision = () => useStore(enforcedRevision);
 export const useRevisions = () =>
-	useLoad(String(useCurrentRevision()), (signal) => get<Revision[]>("policy/history", signal));
+	useLoad(String(useCurrentRevision()), (signal) => get<PolicyRevision[]>("policy/history", signal));
 
 /** A rollback and a confirmation take no If-Match header, so this checks that the user has seen the latest revision. */
 async function requireRevision(seen: number) {
@@ -62,12 +44,12 @@ export function ChangesAfter({ revision, title }: { revision: number; title: str
 	);
 }
 
-function Countdown({ revision, previous_revision, deadline }: Unconfirmed) {
+function Countdown({ revision, previous_revision, deadline }: UnconfirmedRevision) {
 	useSecondTick();
 	const leftS = Math.max(0, Math.floor((Date.parse(deadline) - nowMs()) / 1000));
 	const confirm = async () => {
 		await requireRevision(revision);
-		const { unreached }: { unreached?: string[] } = await (await write("POST", "policy/confirm")).json();
+		const { unreached }: PolicyStatus = await (await write("POST", "policy/confirm")).json();
 		if (unreached) toast(`Revision ${revision} is confirmed, but not on: ${unreached.join(", ")}.`, "warn");
 		else toast(`Revision ${revision} is confirmed.`);
 	};
@@ -103,7 +85,7 @@ function useRollbackReport(status?: PolicyStatus) {
 		const revision = awaited.current;
 		awaited.current = status.confirm?.revision ?? 0;
 		if (!revision || status.revision === revision) return;
-		get<Revision[]>("policy/history").then((history) => {
+		get<PolicyRevision[]>("policy/history").then((history) => {
 			const next = history.findLast((each) => each.revision > revision);
 			if (next?.source === "confirm-timeout")
 				toast(

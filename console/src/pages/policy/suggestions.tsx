@@ -1,53 +1,40 @@
 // Shows the rules that the appliance suggests from observed traffic, and the rules that nothing has used.
 import { useMemo, useState } from "preact/hooks";
 import { get, nowMs, withQuery } from "../../lib/api";
+import type { PolicyProposal, SuggestedRule } from "../../lib/api_types";
 import { exact, plural } from "../../lib/format";
 import { useLoad } from "../../lib/resource";
 import { setParameters, useUrl } from "../../lib/router";
 import { mayWritePolicy } from "../../lib/session";
-import { type Coverage, PartialNotice } from "../../ui/coverage";
+import { PartialNotice } from "../../ui/coverage";
 import { Dialog } from "../../ui/dialog";
 import { Segments } from "../../ui/form";
 import { Card, Time } from "../../ui/layout";
 import { Empty, Loaded, Warnings } from "../../ui/states";
 import { Table } from "../../ui/table";
-import { type Proposal, ProposalReview } from "./apply";
+import { ProposalReview } from "./apply";
 import { RuleLink } from "./rule_link";
-import type { RuleUse } from "./rules";
 import { useCurrentRevision } from "./status";
-
-interface Suggested {
-	group: string;
-	id: string;
-	yaml: string;
-	count: number;
-	clients: string[];
-	last_seen: number;
-}
-interface Answer extends Proposal, Coverage {
-	rules: Suggested[];
-	skipped: { group: string; destination: string; count: number; reason: string }[];
-	unused: RuleUse[];
-	unused_total: number;
-}
 
 const DAY_S = 86400;
 /** The names of a subset must fit into a URL. */
 const SUBSET_RULES_MAX = 100;
-const nameOf = (rule: Suggested) => `${rule.group}/${rule.id}`;
+const nameOf = (rule: SuggestedRule) => `${rule.group}/${rule.id}`;
 
 interface Listing {
-	answer: Answer;
+	answer: PolicyProposal;
 	path: string;
 	onApplied(): void;
 }
 
 /** A subset, or a newer policy, needs a new proposal. Traffic since the list was loaded can make its rules wider. */
-function Review({ answer, path, selected, onApplied }: Listing & { selected: Suggested[] }) {
+function Review({ answer, path, selected, onApplied }: Listing & { selected: SuggestedRule[] }) {
 	const revision = useCurrentRevision();
 	const isListed = selected.length === answer.rules.length && revision <= answer.revision;
 	const only = selected.slice(0, SUBSET_RULES_MAX).map((rule) => `&only=${encodeURIComponent(nameOf(rule))}`);
-	const proposal = useLoad(path, async (signal) => (isListed ? answer : get<Answer>(path + only.join(""), signal)));
+	const proposal = useLoad(path, async (signal) =>
+		isListed ? answer : get<PolicyProposal>(path + only.join(""), signal),
+	);
 	const listed = new Set(selected.map((rule) => rule.yaml));
 	return (
 		<Loaded resource={proposal}>
@@ -77,9 +64,9 @@ function Review({ answer, path, selected, onApplied }: Listing & { selected: Sug
 function SuggestedRules(listing: Listing) {
 	const { rules, notes } = listing.answer;
 	const [isReviewing, setReviewing] = useState(false);
-	const [omitted, setOmitted] = useState<Suggested[]>([]);
+	const [omitted, setOmitted] = useState<SuggestedRule[]>([]);
 	const selected = rules.filter((rule) => !omitted.includes(rule));
-	const toggle = (rule: Suggested) =>
+	const toggle = (rule: SuggestedRule) =>
 		setOmitted(omitted.includes(rule) ? omitted.filter((each) => each !== rule) : [...omitted, rule]);
 	const review = (
 		<button type="button" class="primary" disabled={!selected.length} onClick={() => setReviewing(true)}>
@@ -131,7 +118,7 @@ function SuggestedRules(listing: Listing) {
 	);
 }
 
-const UnusedRules = ({ unused, unused_total }: Answer) => (
+const UnusedRules = ({ unused = [], unused_total = 0 }: PolicyProposal) => (
 	<Card
 		title="Unused rules"
 		note={unused_total > 0 && `${plural(unused_total, "rule")} matched nothing in this period.`}
@@ -151,7 +138,7 @@ const UnusedRules = ({ unused, unused_total }: Answer) => (
 	</Card>
 );
 
-const SkippedTraffic = ({ skipped }: Answer) => (
+const SkippedTraffic = ({ skipped }: PolicyProposal) => (
 	<Card title="Traffic without a suggestion">
 		<Table
 			label="Traffic without a suggestion"
@@ -172,7 +159,7 @@ export function Suggestions() {
 	const since = useMemo(() => Math.floor(nowMs() / 1000 - Number(days) * DAY_S), [days]);
 	const path = withQuery("policy/suggestions", { since, denied, wildcards, group });
 	const [appliedCount, setAppliedCount] = useState(0);
-	const suggestions = useLoad(`${path} ${appliedCount}`, (signal) => get<Answer>(path, signal));
+	const suggestions = useLoad(`${path} ${appliedCount}`, (signal) => get<PolicyProposal>(path, signal));
 	return (
 		<>
 			<div class="row">

@@ -1,5 +1,6 @@
 // Shows the settings that the API can change, and the state of this node.
 import { write } from "../../lib/api";
+import type { NodeStatus, PerformanceMode } from "../../lib/api_types";
 import { identifierAsWords } from "../../lib/format";
 import { useGet } from "../../lib/resource";
 import { isAdmin } from "../../lib/session";
@@ -7,7 +8,6 @@ import { FormButton } from "../../ui/dialog";
 import { ActionButton, Select, type Values } from "../../ui/form";
 import { Badge, Card, Page, Properties, Time } from "../../ui/layout";
 import { Loaded } from "../../ui/states";
-import type { NodeStatus } from "../overview/readiness";
 import { SsoProviders } from "./sso_providers";
 
 const REFRESH_MS = 15_000;
@@ -18,7 +18,7 @@ function Recording() {
 	const path = "settings/performance-mode";
 	return (
 		<Card title="Record denials" note="Denials and suggestions need this setting.">
-			<Loaded resource={useGet<{ enabled: boolean }>(path, REFRESH_MS)}>
+			<Loaded resource={useGet<PerformanceMode>(path, REFRESH_MS)}>
 				{({ enabled }) => (
 					<div class="row spread">
 						<Badge tone={enabled ? "good" : "warn"}>{enabled ? "On" : "Off"}</Badge>

@@ -1,13 +1,7 @@
 // Shows the form fields of a single sign-on provider, and converts their values for the API.
 import { useState } from "preact/hooks";
+import type { SsoProvider } from "../../lib/api_types";
 import { Checkbox, Field, Select, type Values } from "../../ui/form";
-
-export interface Provider extends Record<string, unknown> {
-	id: string;
-	name: string;
-	kind: string;
-	enabled: boolean;
-}
 
 export const KINDS: Values = { "generic-oidc": "OpenID Connect", google: "Google", github: "GitHub" };
 const GROUP_LISTS = {
@@ -34,13 +28,14 @@ const SECRET_METHODS = {
 	client_secret_post: "In the request body",
 };
 
+const storedValue = (provider: SsoProvider | undefined, name: string) => provider?.[name as keyof SsoProvider];
 const textOf = (value: unknown) => (Array.isArray(value) ? value.join(", ") : String(value ?? ""));
 
 /** Returns only what the user changed, so that the other fields keep their stored value or their default. */
-export function changesOf({ others, ...values }: Values, provider?: Provider) {
+export function changesOf({ others, ...values }: Values, provider?: SsoProvider) {
 	const changes: Record<string, unknown> = {};
 	for (const [name, text] of Object.entries(values)) {
-		if (text === textOf(provider?.[name])) continue;
+		if (text === textOf(storedValue(provider, name))) continue;
 		const isList = name in GROUP_LISTS || name in OTHER_LISTS;
 		// An LDAP name contains commas, so only a comma with a space separates such names.
 		changes[name] = isList ? text.split(text.includes("=") ? /,\s+/ : /\s*,\s*/).filter(Boolean) : text;
@@ -51,7 +46,7 @@ export function changesOf({ others, ...values }: Values, provider?: Provider) {
 	return changes;
 }
 
-function OtherUsers({ provider }: { provider?: Provider }) {
+function OtherUsers({ provider }: { provider?: SsoProvider }) {
 	const isUnset = provider?.require_role_mapping === null;
 	const chosen = provider?.require_role_mapping === false ? textOf(provider.default_role) : "refused";
 	return (
@@ -64,9 +59,9 @@ function OtherUsers({ provider }: { provider?: Provider }) {
 	);
 }
 
-export function ProviderFields({ provider }: { provider?: Provider }) {
-	const [kind, setKind] = useState(provider?.kind ?? "generic-oidc");
-	const bind = (name: string) => ({ name, defaultValue: textOf(provider?.[name]) });
+export function ProviderFields({ provider }: { provider?: SsoProvider }) {
+	const [kind, setKind] = useState<string>(provider?.kind ?? "generic-oidc");
+	const bind = (name: string) => ({ name, defaultValue: textOf(storedValue(provider, name)) });
 	const lists = (labels: Values) => (
 		<div class="grid pair">
 			{Object.entries(labels).map(([name, label]) => (
@@ -121,7 +116,7 @@ export function ProviderFields({ provider }: { provider?: Provider }) {
 						<textarea rows={3} {...bind("ca_cert_pem")} />
 					</label>
 					{Object.entries(SWITCHES).map(([name, label]) => (
-						<Checkbox key={name} name={name} initial={provider?.[name] === true}>
+						<Checkbox key={name} name={name} initial={storedValue(provider, name) === true}>
 							{label}
 						</Checkbox>
 					))}

@@ -1,5 +1,6 @@
 // Lists, adds, tests, edits and removes single sign-on providers.
 import { post, write } from "../../lib/api";
+import type { SsoChoice, SsoProvider, SsoProviderTest } from "../../lib/api_types";
 import { useGet } from "../../lib/resource";
 import { isAdmin } from "../../lib/session";
 import { FormButton } from "../../ui/dialog";
@@ -7,14 +8,14 @@ import { ActionButton } from "../../ui/form";
 import { Badge, Card } from "../../ui/layout";
 import { Empty, Loaded, toast, toastWarnings } from "../../ui/states";
 import { Table } from "../../ui/table";
-import { changesOf, KINDS, type Provider, ProviderFields } from "./sso_fields";
+import { changesOf, KINDS, ProviderFields } from "./sso_fields";
 
 const PATH = "settings/sso/providers";
 
-function providerActions(provider: Provider) {
+function providerActions(provider: SsoProvider) {
 	const path = `${PATH}/${provider.id}`;
 	const test = async () => {
-		const { ok, details } = await post<{ ok: boolean; details: string }>(`${path}/test`, undefined);
+		const { ok, details } = await post<SsoProviderTest>(`${path}/test`, undefined);
 		toast(`${provider.name}: ${details}`, ok ? "good" : "bad");
 	};
 	return (
@@ -45,8 +46,8 @@ function providerActions(provider: Provider) {
 }
 
 export function SsoProviders() {
-	const providers = useGet<Provider[]>(PATH, 15_000);
-	const offered = useGet<{ id: string; redirect_uri: string }[]>("auth/sso/providers", 15_000);
+	const providers = useGet<SsoProvider[]>(PATH, 15_000);
+	const offered = useGet<SsoChoice[]>("auth/sso/providers", 15_000);
 	const add = (
 		<FormButton
 			title="Add a provider"

@@ -2,11 +2,12 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { withQuery } from "../../lib/api";
+import type { ThreatFinding, ThreatFindings } from "../../lib/api_types";
 import { compact, exact } from "../../lib/format";
 import { useLoad } from "../../lib/resource";
 import { setParameters, useParameter } from "../../lib/router";
 import { mayWritePolicy } from "../../lib/session";
-import { type Envelope, getFindings, PartialNotice } from "../../ui/coverage";
+import { getFindings, PartialNotice } from "../../ui/coverage";
 import { Segments } from "../../ui/form";
 import { Time } from "../../ui/layout";
 import { Search } from "../../ui/search";
@@ -14,29 +15,15 @@ import { Empty, Loaded, Notice } from "../../ui/states";
 import { Table } from "../../ui/table";
 import { pageOf } from "../feeds/feed";
 import { rankOf, SEVERITIES, Severity } from "./severity";
-import { type Indicator, SilenceDialog } from "./silences";
+import { SilenceDialog } from "./silences";
 
 const LOADED_MAX = 2000;
 const LAYERS = { dns: "DNS query", tls: "TLS name", l4: "Address" };
 
-interface Finding extends Indicator {
-	severity: string;
-	observation_layer: keyof typeof LAYERS;
-	match_source: "stream" | "backfill";
-	source_group: string;
-	sample_src_ips?: string[];
-	sample_workloads?: string[];
-	feed_hits: { feed: string; entry?: string }[];
-	count: number;
-	first_seen: number;
-	last_seen: number;
-}
-type Answer = Envelope<Finding> & { disabled: boolean };
-
-const keyOf = (finding: Finding) =>
+const keyOf = (finding: ThreatFinding) =>
 	JSON.stringify([finding.indicator, finding.observation_layer, finding.match_source, finding.source_group]);
 
-const COLUMNS: Record<string, (finding: Finding) => ComponentChildren> = {
+const COLUMNS: Record<string, (finding: ThreatFinding) => ComponentChildren> = {
 	Severity: (finding) => <Severity name={finding.severity} />,
 	Indicator: (finding) => <strong>{finding.indicator}</strong>,
 	Layer: ({ observation_layer, match_source }) => (
@@ -63,9 +50,15 @@ const COLUMNS: Record<string, (finding: Finding) => ComponentChildren> = {
 };
 
 /** The order ignores the last contact, so that rows do not swap places under the pointer. */
-function shownOf(findings: Finding[], search: string) {
+function shownOf(findings: ThreatFinding[], search: string) {
 	const words = search.toLowerCase().split(/\s+/);
-	const matches = ({ indicator, source_group, sample_src_ips = [], sample_workloads = [], feed_hits }: Finding) => {
+	const matches = ({
+		indicator,
+		source_group,
+		sample_src_ips = [],
+		sample_workloads = [],
+		feed_hits,
+	}: ThreatFinding) => {
 		const text = `${indicator} ${source_group} ${sample_src_ips} ${sample_workloads} ${feed_hits.map((hit) => hit.feed)}`;
 		return words.every((word) => text.toLowerCase().includes(word));
 	};
@@ -99,11 +92,11 @@ export function Findings() {
 	const search = useParameter("q");
 	const severity = useParameter("severity");
 	const query = withQuery("", { severity, limit: LOADED_MAX });
-	const findings = useLoad(query, (signal) => getFindings<Answer>("threats/findings", query, signal), {
+	const findings = useLoad(query, (signal) => getFindings<ThreatFindings>("threats/findings", query, signal), {
 		everyMs: 3000,
 	});
-	const [silencing, setSilencing] = useState<Finding>();
-	const silenceButton = (finding: Finding) => (
+	const [silencing, setSilencing] = useState<ThreatFinding>();
+	const silenceButton = (finding: ThreatFinding) => (
 		<button type="button" onClick={() => setSilencing(finding)}>
 			Silence
 		</button>

@@ -1,5 +1,6 @@
 // Lists, adds and deletes the silences that hide threat findings.
 import { write } from "../../lib/api";
+import type { ThreatFinding, ThreatSilence, ThreatSilences } from "../../lib/api_types";
 import { useGet } from "../../lib/resource";
 import { mayWritePolicy } from "../../lib/session";
 import { Dialog, FormButton } from "../../ui/dialog";
@@ -12,19 +13,7 @@ import { UserName } from "../../ui/user_name";
 const PATH = "threats/silences";
 const KINDS = { ip: "address", hostname: "hostname" };
 
-export interface Indicator {
-	indicator: string;
-	indicator_type: keyof typeof KINDS;
-}
-interface Silence {
-	id: string;
-	/** A regular expression has no type. */
-	indicator_type: Indicator["indicator_type"] | null;
-	value: string;
-	reason: string | null;
-	created_at: number;
-	created_by: string;
-}
+type Indicator = Pick<ThreatFinding, "indicator" | "indicator_type">;
 
 export function SilenceDialog({ indicator, indicator_type, onClose }: Indicator & { onClose(): void }) {
 	const silence = async ({ reason }: Values) => {
@@ -47,7 +36,7 @@ export function SilenceDialog({ indicator, indicator_type, onClose }: Indicator 
 	);
 }
 
-const deleteButton = ({ id, value }: Silence) => (
+const deleteButton = ({ id, value }: ThreatSilence) => (
 	<FormButton
 		label="Delete"
 		title={`Delete the silence of ${value}`}
@@ -60,7 +49,7 @@ const deleteButton = ({ id, value }: Silence) => (
 
 export const Silences = () => (
 	<div class="card">
-		<Loaded resource={useGet<{ items: Silence[] }>(PATH, 5000)}>
+		<Loaded resource={useGet<ThreatSilences>(PATH, 5000)}>
 			{({ items }) => (
 				<Table
 					label="Silences"

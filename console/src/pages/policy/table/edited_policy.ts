@@ -2,6 +2,7 @@
 import { useMemo } from "preact/hooks";
 import { isMapping, type Mapping } from "../../../document/values";
 import { get } from "../../../lib/api";
+import type { RulePage } from "../../../lib/api_types";
 import { mayWritePolicy } from "../../../lib/session";
 import { useStore } from "../../../lib/store";
 import { lint } from "../apply";
@@ -21,8 +22,7 @@ export interface EditedPolicy {
 
 /** Returns null if the policy is too large for the table. */
 export async function loadCurrent(signal: AbortSignal) {
-	if ((await get<{ total: number }>("policy/rules?limit=1&consistency=local", signal)).total > TABLE_RULES_MAX)
-		return null;
+	if ((await get<RulePage>("policy/rules?limit=1&consistency=local", signal)).total > TABLE_RULES_MAX) return null;
 	const [yaml, source] = await Promise.all([loadDocumentModule(), loadSource(signal)]);
 	return asBase(source.text) === undefined ? null : { yaml, source };
 }

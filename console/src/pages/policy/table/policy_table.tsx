@@ -2,18 +2,18 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { withQuery } from "../../../lib/api";
+import type { RulePage, RuleUsage } from "../../../lib/api_types";
 import { exact } from "../../../lib/format";
 import { useGet, useLoad } from "../../../lib/resource";
 import { useUrl } from "../../../lib/router";
 import { mayWritePolicy } from "../../../lib/session";
-import { type Envelope, PartialNotice } from "../../../ui/coverage";
+import { PartialNotice } from "../../../ui/coverage";
 import { ActionButton } from "../../../ui/form";
 import { Card, Time } from "../../../ui/layout";
 import { Loaded, Notice } from "../../../ui/states";
 import { Table } from "../../../ui/table";
 import { Action, Selectors } from "../cells";
 import { DraftBar } from "../draft_bar";
-import type { RuleUse } from "../rules";
 import { useCurrentRevision } from "../status";
 import { type Current, type EditedPolicy, loadCurrent, TABLE_RULES_MAX, useEditedPolicy } from "./edited_policy";
 import { type Item, inOrder, listAt, withValue } from "./edits";
@@ -38,7 +38,7 @@ function detailsOf({ id, name, description, enabled, action, expect, expires, ..
 }
 
 /** `group` is the owner of rules that count hits. */
-function Items({ group, uses, ...list }: ListProps & { group?: Item; uses: RuleUse[] }) {
+function Items({ group, uses, ...list }: ListProps & { group?: Item; uses: RuleUsage[] }) {
 	const { q, rule } = Object.fromEntries(useUrl().searchParams);
 	const owner = { ...group, rules: null };
 	const rows = ranked(listAt(list.edited.policy, list.list)).filter(
@@ -95,7 +95,7 @@ function Items({ group, uses, ...list }: ListProps & { group?: Item; uses: RuleU
 	);
 }
 
-function Group({ edited, uses, item, index, rank }: Ranked & { edited: EditedPolicy; uses: RuleUse[] }) {
+function Group({ edited, uses, item, index, rank }: Ranked & { edited: EditedPolicy; uses: RuleUsage[] }) {
 	const { id, description, sources, mode, enabled, default_action, threat_action, any_resolver } = item;
 	const rules = { edited, kind: RULE, list: ["source_groups", index, "rules"] };
 	const actions = (
@@ -133,7 +133,7 @@ function Group({ edited, uses, item, index, rank }: Ranked & { edited: EditedPol
 function Sections({ edited }: { edited: EditedPolicy }) {
 	const { policy } = edited;
 	const { q, group } = Object.fromEntries(useUrl().searchParams);
-	const hits = useGet<Envelope<RuleUse>>(`policy/rules?limit=${TABLE_RULES_MAX}`, 5000).data;
+	const hits = useGet<RulePage>(`policy/rules?limit=${TABLE_RULES_MAX}`, 5000).data;
 	const uses = hits?.items ?? [];
 	const all = ranked(listAt(policy, ["source_groups"]));
 	const groups = all.filter(({ item }) => (!group || String(item.id) === group) && contains(item, q));

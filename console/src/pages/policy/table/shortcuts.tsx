@@ -1,9 +1,8 @@
 // Offers the common changes as one form each: block a host, block a feed, intercept a host, and the first group.
 import { isEqual, type Mapping } from "../../../document/values";
+import type { Feed, OwnNode } from "../../../lib/api_types";
 import { useGet } from "../../../lib/resource";
 import { Card } from "../../../ui/layout";
-import type { Feed } from "../../feeds/feed";
-import type { OwnNode } from "../../operations/operations";
 import type { EditedPolicy } from "./edited_policy";
 import { type Item, inOrder, inserted, listAt, unusedId } from "./edits";
 import { type FieldSpec, GROUP, HTTP_FIELDS } from "./fields";
