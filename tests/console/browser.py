@@ -1,8 +1,10 @@
 """Drives the console in headless Chromium, which runs in the network namespace of an appliance.
 
 With NW_SCREENSHOTS=DIRECTORY, `inspect` saves a screenshot of everything that it checks.
+The JSON answers that the console reads are validated against the OpenAPI document, from which its types come.
 """
 import contextlib
+import json
 import os
 import shutil
 
@@ -12,6 +14,7 @@ from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 
+from lab import openapi
 from lab.appliance import ROOT, eventually
 
 IS_SOAK = bool(os.environ.get("NW_SOAK"))
@@ -31,6 +34,19 @@ if (!box || !element.contains(document.elementFromPoint(box.x + box.width / 2, b
 element.focus();
 element.click();
 return true;"""
+# Keeps the last four different answers to each request. Large answers are left out, because they take long to validate.
+RECORD_ANSWERS = """const plainFetch = fetch;
+window.answers = {};
+window.fetch = async (url, options) => {
+    const response = await plainFetch(url, options);
+    const key = `${options?.method ?? 'GET'} ${new URL(response.url).pathname}`;
+    if (response.ok) response.json = async () => {
+        const text = await response.text();
+        if (text.length < 50000) answers[key] = [...new Set([...answers[key] ?? [], text])].slice(-4);
+        return JSON.parse(text);
+    };
+    return response;
+};"""
 # The page can change between finding an element and using it.
 TRANSIENT = (exceptions.StaleElementReferenceException, exceptions.ElementNotInteractableException,
              exceptions.JavascriptException)
@@ -51,7 +67,14 @@ class Browser(contextlib.ExitStack):
         self.driver = self.enter_context(webdriver.Chrome(service=Service(shutil.which("chromedriver")), options=options))
         self.driver.set_script_timeout(2 * TIMEOUT_S)
         self.set_layout(*LAYOUTS[0])
+        self.driver.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": RECORD_ANSWERS})
+        self.push(lambda failure, *_: None if failure else self.check_answers())
         return self
+
+    def check_answers(self) -> None:
+        problems = {problem for request, texts in self.evaluate("window.answers ?? {}").items() for text in texts
+                    for problem in openapi.violations(*request.split(), json.loads(text))}
+        assert not problems, "\n".join(["answers differ from their schemas:", *sorted(problems)])
 
     def evaluate(self, expression, *arguments):
         return self.driver.execute_script(f"return {expression}", *arguments)
@@ -64,6 +87,7 @@ class Browser(contextlib.ExitStack):
         self.evaluate("new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))")
 
     def load(self, path):
+        self.check_answers()
         self.driver.get(self.origin + path)
 
     def go(self, path, *expected):

@@ -1,11 +1,13 @@
 """Uses every page of the console against an appliance with real traffic."""
 import gzip
+import json
 import re
 import ssl
 import urllib.error
 import urllib.request
 
 from browser import EDITOR, TIMEOUT_S, Browser, Keys
+from lab import openapi
 from lab.appliance import LiveTest, eventually, main, measured
 from lab.hosts import CLIENT, FAR
 from lab.office import POLICY, Visit, office, passes
@@ -47,6 +49,16 @@ class Console(LiveTest):
 
     def await_passing(self, visit):
         eventually(lambda: passes(self.appliance, visit, 1), f"{visit} passes", TIMEOUT_S)
+
+    def test_every_read_without_parameters_fits_its_schema(self) -> None:
+        self.await_passing(CLONE)
+        paths = [path for path, methods in openapi.document()["paths"].items()
+                 if "{" not in path and "application/json" in methods.get("get", {}).get("responses", {}).get("200", {}).get("content", {})]
+        bodies = {path: self.browser.evaluate("fetch(arguments[0]).then((response) => response.ok && response.text())", path)
+                  for path in paths}
+        self.assertGreater(sum(map(bool, bodies.values())), 40)
+        self.assertEqual([problem for path, body in bodies.items() if body
+                          for problem in openapi.violations("GET", path, json.loads(body))], [])
 
     def test_all_pages_show_live_data_and_axe_finds_nothing(self):
         for path, text in PAGES.items():
