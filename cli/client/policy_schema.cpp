@@ -35,6 +35,9 @@ Json moved(const Json &schema, std::vector<std::string> &found)
 			out.set(key, moved(value, found));
 		}
 	}
+	if (schema["additionalProperties"].compact() ==
+	    "false") // A key that starts with x- is an annotation.
+		out.set("patternProperties", Json::object({{"^x-", Json::object()}}));
 	return out;
 }
 

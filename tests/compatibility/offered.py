@@ -15,7 +15,8 @@ from pinned_layout import pinned_maps
 from proto_names import messages
 from reference_pages import REFERENCE, Texts, codes, rows, spelled, table
 
-SOURCES = ("docs/reference/**/*.md", "userspace/**/*.cpp", "userspace/**/*.h", "bpf/**/*.h", "proto/**/*.proto")
+FABRIC_PAGE = "docs/cluster/fabric.md"
+SOURCES = ("docs/reference/**/*.md", FABRIC_PAGE, "userspace/**/*.cpp", "userspace/**/*.h", "bpf/**/*.h", "proto/**/*.proto")
 
 
 def texts_of(root: Path) -> Texts:
@@ -153,12 +154,12 @@ def variables(texts: Texts) -> Iterator[str]:
     for page in ("cli.md", "config.md"):
         for cells in rows(texts[f"{REFERENCE}/{page}"]):
             yield from (name for name in codes(cells[0]) if re.fullmatch("[A-Z_]{6,}", name))
-    yield from re.findall(r"`\$([A-Z_]{6,})`", texts[f"{REFERENCE}/fabric.md"])
+    yield from re.findall(r"`\$([A-Z_]{6,})`", texts[FABRIC_PAGE])
 
 
 def topics(texts: Texts) -> Iterator[str]:
     """Lists the topics of fabric events."""
-    yield from (name for cells in table(texts[f"{REFERENCE}/fabric.md"], "Topic") for name in codes(cells[0]))
+    yield from (name for cells in table(texts[FABRIC_PAGE], "Topic") for name in codes(cells[0]))
 
 
 OFFERED: dict[str, Callable[[Texts], Iterator[str]]] = {

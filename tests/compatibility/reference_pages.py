@@ -26,4 +26,4 @@ def codes(cell: str) -> list[str]:
 def spelled(texts: Texts, mark: str) -> set[str]:
     """The words in quotes of every source file that has `mark`."""
     return {word for path, text in texts.items() if path.endswith(".cpp") and mark in text
-            for word in re.findall(r'"([\w.]+)"', text)}
+            for word in re.findall(r'"([\w.\[\]]+)"', text)}

@@ -44,7 +44,7 @@ DOCTORED = [
      "'neuwerkctl policy apply --confirm' is required now"),
     ("userspace/daemon/neuwerkd_main.cpp", '"--join"', '"--seed"', "'neuwerkd --join'"),
     ("docs/reference/config.md", "| `paths.bpffs`", "| `paths.maps`", "'paths.bpffs'"),
-    ("userspace/controller/config/config_cluster_keys.cpp", '"node_id_path"', '"id_path"', "'cluster.store.node_id_path'"),
+    ("userspace/controller/config/config_cluster_keys.cpp", '.node_id_path"', '.id_path"', "'cluster.store.node_id_path'"),
     ("docs/reference/config.md", "| `log.level` | `info`", "| `log.level` | required", "'log.level' is required now"),
     ("docs/reference/config.md", "| `version` | required |", "| `site` | required |", "'site' is required now"),
     ("docs/reference/cli/cluster.md", "cluster plan clear\n\n    neuwerkctl cluster plan clear", "cluster plan clear\n\n"
@@ -67,12 +67,12 @@ DOCTORED = [
 # The same for names that 069d3c9 added.
 DOCTORED_LATER = [
     ("docs/reference/config.md", "| `dataplane.ipv6`", "| `dataplane.v6`", "'dataplane.ipv6'"),
-    ("docs/policy/dns.md", "`dns.close.ech`", "`dns.close.hello`", "'dns.close.ech'"),
-    ("userspace/features/dns/dns_config.cpp", '"cache_mib"', '"cache_size"', "'dns.cache_mib'"),
-    ("userspace/controller/config/config_fabric.cpp", '"pollInterval"', '"poll"', "'clusters[].discovery.srvDNS.pollInterval'"),
-    ("userspace/controller/config/config_fabric.cpp", '"bind_addr"', '"listen"', "'server.cluster.bind_addr'"),
-    ("userspace/controller/config/config_distribution.cpp", '"max_offline"', '"offline"', "'cluster.data_plane.max_offline'"),
-    ("docs/cluster/fabric.md", "| `addresses.data` | none", "| `addresses.data` | required",
+    ("docs/reference/config.md", "`dns.close.ech`", "`dns.close.hello`", "'dns.close.ech'"),
+    ("userspace/features/dns/dns_config.cpp", '.cache_mib"', '.cache_size"', "'dns.cache_mib'"),
+    ("userspace/controller/config/config_fabric.cpp", 'pollInterval"', 'poll"', "'clusters[].discovery.srvDNS.pollInterval'"),
+    ("userspace/controller/config/config_fabric.cpp", 'bind_addr"', 'listen"', "'server.cluster.bind_addr'"),
+    ("userspace/controller/config/config_distribution.cpp", '.max_offline"', '.offline"', "'cluster.data_plane.max_offline'"),
+    ("docs/reference/config.md", "| `fabrics[].addresses.data` | none", "| `fabrics[].addresses.data` | required",
      "'fabrics[].addresses.data' is required now"),
     ("docs/cluster/fabric.md", "| `user.disabled`", "| `user.locked`", "'user.disabled' (topics.txt)"),
     ("docs/cluster/fabric.md", "$NEUWERK_SECRET_NAME", "$NEUWERK_KEY_NAME", "'NEUWERK_SECRET_NAME'"),

@@ -8,3 +8,8 @@ nw_python_test(monitoring_test monitoring_test.py)
 nw_python_test(nat_page_test nat_page_test.py)
 nw_live_programs(docs)
 nw_variants(docs_several)
+
+add_executable(nw_declarations declarations_main.cpp)
+target_link_libraries(nw_declarations PRIVATE nw_daemon nw_client)
+nw_python_test(schemas_test schemas_test.py)
+set_property(TEST schemas_test APPEND PROPERTY ENVIRONMENT NW_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})

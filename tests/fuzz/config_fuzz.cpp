@@ -10,7 +10,7 @@ using namespace neuwerk;
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t *bytes, std::size_t count)
 {
-	static constexpr daemon::ConfigSection dns{daemon::read_dns, nullptr};
+	static constexpr daemon::ConfigSection dns{daemon::dns_keys};
 	static constexpr std::array sections{&daemon::Blocklist::config_section, &dns};
 	const auto config =
 		daemon::parse_config({reinterpret_cast<const char *>(bytes), count}, {}, sections);

@@ -1,9 +1,8 @@
-// Parses /etc/neuwerk/config.yaml. The larger sections are in config_*.cpp.
+// Parses /etc/neuwerk/config.yaml. The larger sections are declared in config_*.cpp.
 #include "controller/config/config.h"
 
 #include "base/error_cause.h"
 #include "base/text.h"
-#include "controller/config/config_distribution.h"
 #include "controller/config/config_gossip.h"
 
 #include <sys/un.h>
@@ -14,72 +13,6 @@ namespace neuwerk::daemon {
 
 namespace {
 
-void read_bootstrap(ConfigReader &bootstrap, Config &out)
-{
-	bootstrap.scalar("management_interface", [&](const std::string &written) {
-		return read_interface(written, out.management_interface);
-	});
-	bootstrap.scalar("data_interface", [&](const std::string &written) {
-		out.dataplane.ports = {{.interface = {}, .side = NW_SIDE_BOTH}};
-		return read_interface(written, out.dataplane.ports[0].interface);
-	});
-	read_idle_bootstrap(bootstrap);
-}
-
-void read_policy(ConfigReader &policy, PolicyConfig &out)
-{
-	policy.scalar("default", [&](const std::string &written) -> Result<> {
-		if (written != "allow" && written != "deny")
-			return refuse(text('\'', written, "' is not allow or deny"));
-		out.default_allow = written == "allow";
-		return {};
-	});
-	policy.scalars("internal_cidr", 64, [&](const std::string &written) -> Result<> {
-		const auto network = parse_network(written);
-		if (!network)
-			return tl::unexpected(network.error());
-		out.internal.push_back(*network);
-		return {};
-	});
-	policy.string("file", out.file);
-	policy.scalar("dns_binding", [&](const std::string &written) -> Result<> {
-		if (written != "strict" && written != "loose")
-			return refuse(text('\'', written, "' is not strict or loose"));
-		out.binds_strictly = written == "strict";
-		return {};
-	});
-}
-
-} // namespace
-
-Result<std::string> parse_path(const std::string &written)
-{
-	if (written.size() < 2 || written.front() != '/' || written.back() == '/')
-		return refuse(text('\'', written, "' is not an absolute path"));
-	return written;
-}
-
-void read_path(ConfigReader &paths, std::string_view key, std::string &out)
-{
-	paths.scalar(key, [&](const std::string &written) -> Result<> {
-		auto path = parse_path(written);
-		if (!path)
-			return tl::unexpected(path.error());
-		out = std::move(*path);
-		return {};
-	});
-}
-
-namespace {
-
-void read_paths(ConfigReader &paths, PathsConfig &out)
-{
-	read_path(paths, "state", out.state);
-	read_path(paths, "run", out.run);
-	read_path(paths, "socket", out.socket);
-	read_path(paths, "bpffs", out.bpffs);
-}
-
 // Such a file may be in the Runway dialect, which has neither a version nor data ports.
 bool is_of_distribution(const ConfigReader &top)
 {
@@ -87,9 +20,9 @@ bool is_of_distribution(const ConfigReader &top)
 	       top.is_section("cluster", "distribution");
 }
 
-void check_version(ConfigReader &top)
+void read_version(ConfigReader &top, std::string_view key)
 {
-	const bool has_version = top.scalar("version", [](const std::string &written) -> Result<> {
+	const bool has_version = top.scalar(key, [](const std::string &written) -> Result<> {
 		if (written != "1")
 			return refuse(
 				text('\'', written, "' is not 1, the only version that this program reads"));
@@ -125,51 +58,77 @@ void check_together(ConfigReader &top, Config &config)
 				sizeof(sockaddr_un::sun_path) - 1, " bytes allowed for a socket path"));
 }
 
-} // namespace
+ConfigKeys general_keys(Config &config)
+{
+	PolicyConfig &policy = config.policy;
+	const auto read_data_interface = [&config](const std::string &written) {
+		return parse_interface(written).map([&](const std::string &name) {
+			config.dataplane.ports = {{.interface = name, .side = NW_SIDE_BOTH}};
+		});
+	};
+	// clang-format off
+	return {
+		{"version", KeyValue{"`1`", R"({"const": 1})"}.shows("1").read_by(read_version), "Format of the file. A file with a fabric, a distribution section or Runway's `listeners` can omit it.", {.fallback = "required"}},
+		{"bootstrap.management_interface", setting::parsed(config.management_interface, "interface name", parse_interface).shows(yaml_or_null(config.management_interface)), "Its first IPv4 address is the *management address*, which is otherwise `127.0.0.1`.", {.fallback = "none", .otherwise = "none, the listeners are on 127.0.0.1"}},
+		{"bootstrap.data_interface", setting::string("interface name").parsed_by(read_data_interface), "Shorthand for `dataplane.ports` with one port of side `both`. Set only one of the two keys."},
+		{"policy.default", setting::choice(policy.default_allow, {{"allow", true}, {"deny", false}}), "It applies to a [policy](policy.md) that omits `default_policy`. Until the first policy is applied, all traffic is denied regardless of this key.", {.applied_by = AppliedBy::reload}},
+		{"policy.internal_cidr", setting::list(policy.internal, 64, "networks", parse_network, format_network).shows(policy.internal.empty() ? "null" : yaml_scalars(policy.internal, format_network)), "Traffic from these networks is evaluated against the policy. Traffic between two internal addresses is dropped unless a rule with `match.internal` allows it. For an address family that the list omits, the default is the connected networks of the `inside` and `both` ports, ignoring `/32` addresses. Set this key on a one-arm appliance, whose port also carries the outside network.", {.otherwise = "networks of the inside ports", .applied_by = AppliedBy::reload}},
+		{"policy.file", setting::string(policy.file, "path"), "Policy document in JSON or YAML, applied [at a reload or start](#what-takes-effect-when).", {.otherwise = "none", .applied_by = AppliedBy::reload}},
+		{"policy.dns_binding", setting::choice(policy.binds_strictly, {{"strict", true}, {"loose", false}}), "The [binding](../migrate/dns-hostname.md#strict-and-loose-binding) of a newly written policy that sets none. With `strict`, DNS queries also follow the [same rule order](../policy/dns.md#which-names-resolve) as packets. `setup`, the packaged file and the image examples set `strict`. Use the same value on all members.", {.after = "policy.default", .applied_by = AppliedBy::reload}},
+	};
+	// clang-format on
+}
 
-Result<ReadConfig> read_all(std::string_view yaml, const ClusterFlags &flags, ConfigSections sections)
+ConfigKeys path_keys(PathsConfig &paths)
+{
+	// clang-format off
+	return {
+		{"paths.state", setting::path(paths.state), "The [state directory](#state-directory)."},
+		{"paths.run", setting::path(paths.run), "Directory for lock files, the poller's socket and the DNS grants that survive a restart."},
+		{"paths.socket", setting::path(paths.socket), "Unix socket (mode 0600) of the [local API](api.md#authentication). The path has at most 107 bytes.", {.fallback = "`<run>/neuwerkd.sock`"}},
+		{"paths.bpffs", setting::path(paths.bpffs), "Directory on a BPF file system for the pinned maps and links."},
+	};
+	// clang-format on
+}
+
+ConfigKeys log_keys(log::Level &level)
+{
+	// clang-format off
+	return {
+		{"log.level", setting::choice({"debug", "info", "warning", "error"}).read_by(setting::parsed(level, "", log::parse_level).read).shows(std::string(log::name(level))), "The [environment](#environment) overrides it. [`neuwerkctl settings log-level`](cli/settings.md#neuwerkctl-settings-log-level) changes it at run time."},
+	};
+	// clang-format on
+}
+
+ConfigKeys all_keys(Config &config, ConfigDraft &draft)
+{
+	ConfigKeys of_sections;
+	for (const ConfigSection *section : config.sections)
+		std::ranges::move(section->keys(config), std::back_inserter(of_sections));
+	return join_keys({general_keys(config), dataplane_keys(config), listener_keys(config, draft),
+			  path_keys(config.paths), cluster_keys(config, draft.cluster),
+			  gossip_keys(config, draft), of_sections, idle_keys(config, draft),
+			  log_keys(config.log_level)});
+}
+
+// Returns the lines of the keys that the file has.
+Result<ConfigReader::Written> read_all(std::string_view yaml, Config &config, ConfigDraft &draft)
 {
 	auto top = ConfigReader::parse(yaml);
 	if (!top)
 		return tl::unexpected(top.error());
-	Config config;
-	config.flags = flags;
-	config.sections = sections;
-	check_version(*top);
-	top->section("bootstrap", [&](ConfigReader &section) { read_bootstrap(section, config); });
-	const bool one_interface = !config.dataplane.ports.empty();
-	top->section("policy", [&](ConfigReader &section) { read_policy(section, config.policy); });
 	config.dataplane.sizes.flow_lines_max = NW_FLOW_LINES_MAX; // also without the section
-	top->section("dataplane", [&](ConfigReader &section) {
-		if (one_interface && section.has("ports"))
-			section.refuse("ports",
-				       "conflicts with bootstrap.data_interface: use one of the two");
-		read_dataplane(section, config.dataplane);
-		read_idle_dataplane(section, config);
-	});
-	for (const NatGroup &group : config.dataplane.nat.groups)
-		config.policy.nat_groups.push_back(group.name);
-	read_listeners(*top, config);
-	top->section("admin", [&](ConfigReader &section) { read_admin(section, config); });
-	top->section("paths", [&](ConfigReader &section) { read_paths(section, config.paths); });
-	const SettleCluster settle_cluster = read_cluster(*top, config.gossip.zone);
-	const auto settle_gossip = read_gossip(*top, config);
-	for (const ConfigSection *section : sections)
-		section->read(*top, config);
-	read_idle_sections(*top, config);
-	top->section("log", [&](ConfigReader &section) {
-		section.scalar("level", [&](const std::string &written) -> Result<> {
-			const auto level = log::parse_level(written);
-			if (!level)
-				return tl::unexpected(level.error());
-			config.log_level = *level;
-			return {};
-		});
-	});
+	read_keys(*top, all_keys(config, draft));
 	// Errors in single keys are reported before conflicts between keys.
 	if (const auto read = top->finish(); !read)
 		return tl::unexpected(read.error());
-	std::ranges::move(idle_warnings(top->written()), std::back_inserter(config.warnings));
+	config.passes_requests = draft.passes_requests.value_or(true);
+	for (const NatGroup &group : config.dataplane.nat.groups)
+		config.policy.nat_groups.push_back(group.name);
+	for (const ConfigKey &key : idle_keys(config, draft))
+		if (key.options.status == KeyStatus::ignored && top->written().contains(key.path))
+			config.warnings.push_back(text(key.path, " has no effect (line ",
+						       top->written().at(key.path), "): ", key.meaning));
 	add_host_service_warnings(config);
 	for (const UplinkNat &uplink : config.dataplane.uplinks)
 		if (uplink.is_shared && uplink.is_default)
@@ -178,20 +137,11 @@ Result<ReadConfig> read_all(std::string_view yaml, const ClusterFlags &flags, Co
 				     " uses this address too, so its network must route it back: set `snat: "
 				     "auto` or `snat: shared` on that port"));
 	check_together(*top, config);
-	if (const auto together = top->finish(); !together)
-		return tl::unexpected(together.error());
-	if (const auto settled = settle_cluster(config).and_then([&] { return settle_gossip(config); });
-	    !settled)
-		return tl::unexpected(settled.error());
-	return ReadConfig{std::move(config), top->written()};
+	return top->finish()
+		.and_then([&] { return settle_cluster(draft.cluster, config); })
+		.and_then([&] { return settle_records(draft.is_records_key_set, config); })
+		.map([&] { return top->written(); });
 }
-
-Result<Config> parse_config(std::string_view yaml, const ClusterFlags &flags, ConfigSections sections)
-{
-	return read_all(yaml, flags, sections).map([](ReadConfig &&read) { return std::move(read.config); });
-}
-
-namespace {
 
 // Reads the file and passes its text to `parse`.
 template <typename Out>
@@ -209,6 +159,31 @@ Result<Out> read_file(Files &files, const std::string &path, const ClusterFlags 
 }
 
 } // namespace
+
+Result<Config> parse_config(std::string_view yaml, const ClusterFlags &flags, ConfigSections sections)
+{
+	Config config{.flags = flags, .sections = sections};
+	ConfigDraft draft;
+	return read_all(yaml, config, draft).map([&](const auto &) { return std::move(config); });
+}
+
+Result<std::string> explain_config(std::string_view yaml, const ClusterFlags &flags, ConfigSections sections)
+{
+	Config config{.flags = flags, .sections = sections};
+	ConfigDraft draft;
+	return read_all(yaml, config, draft).map([&](const ConfigReader::Written &written) {
+		ConfigPage page(written);
+		explain_keys(page, all_keys(config, draft));
+		return page.text_of();
+	});
+}
+
+ConfigKeys declared_keys(ConfigSections sections)
+{
+	Config config{.sections = sections};
+	ConfigDraft draft;
+	return all_keys(config, draft);
+}
 
 Result<Config> read_config(Files &files, const std::string &path, const ClusterFlags &flags,
 			   ConfigSections sections)

@@ -168,7 +168,9 @@ ClusterConfig cluster_of(const ClusterKeys &keys, const std::string &state)
 	return cluster;
 }
 
-Result<> settle(ClusterKeys keys, Config &config)
+} // namespace
+
+Result<> settle_cluster(ClusterKeys keys, Config &config)
 {
 	if (const auto laid = lay_over(config.flags, keys); !laid)
 		return laid;
@@ -188,16 +190,6 @@ Result<> settle(ClusterKeys keys, Config &config)
 	if (checked)
 		config.cluster = cluster;
 	return checked;
-}
-
-} // namespace
-
-SettleCluster read_cluster(ConfigReader &top, std::string &zone)
-{
-	ClusterKeys keys;
-	read_cluster_keys(top, keys);
-	zone = keys.zone;
-	return [keys](Config &config) { return settle(keys, config); };
 }
 
 Endpoint join_bind_of(const ClusterConfig &cluster)

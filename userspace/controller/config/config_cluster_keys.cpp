@@ -1,4 +1,4 @@
-// Reads the sections `cluster` and `integration`, and the flags that override them.
+// Declares the sections `cluster` and `integration`, and the flags that override them.
 #include "controller/config/config_cluster_keys.h"
 
 #include "base/error_cause.h"
@@ -76,75 +76,66 @@ Result<ClusterRole> parse_role(const std::string &written)
 template <typename Value>
 using Parse = Result<Value> (*)(const std::string &);
 
-// Reads the keys of the store from `cluster.store`, the canonical section, or from `cluster`.
-class StoreSection {
-public:
-	StoreSection(ConfigReader &section, std::string path) : section_(section), path_(std::move(path)) {}
-
-	template <typename Value>
-	void take(std::string_view key, MaybeGiven<Value> &out, Parse<Value> parse)
-	{
-		section_.scalar(key, [&](const std::string &written) -> Result<> {
-			auto value = parse(written);
-			if (!value)
-				return tl::unexpected(value.error());
-			if (out)
-				return twice(out->name);
-			out = {std::move(*value), text(path_, '.', key)};
-			return {};
-		});
-	}
-	void take_list(std::string_view key, MaybeGiven<std::vector<std::string>> &out,
-		       Parse<std::string> parse)
-	{
-		std::vector<std::string> list;
-		section_.scalars(key, seed_limit_count, [&](const std::string &written) -> Result<> {
-			auto value = parse(written);
-			if (!value)
-				return tl::unexpected(value.error());
-			if (out)
-				return twice(out->name);
-			list.push_back(std::move(*value));
-			return {};
-		});
-		if (!list.empty())
-			out = {std::move(list), text(path_, '.', key)};
-	}
-
-private:
-	static Result<> twice(const std::string &other)
-	{
-		return refuse(text("conflicts with ", other, ": use one of the two"));
-	}
-	ConfigReader &section_;
-	std::string path_;
-};
-
-void read_store(ConfigReader &section, std::string path, ClusterKeys &out)
+// A key of the store can be in `cluster.store` or in `cluster`, but not in both.
+template <typename Value, typename Item>
+KeyValue given(KeyValue type, MaybeGiven<Value> &out, Parse<Item> parse)
 {
-	StoreSection store(section, std::move(path));
-	store.take("bind", out.bind, parse_bind);
-	store.take("join_bind", out.join_bind, parse_bind);
-	store.take("advertise", out.advertise, parse_advertised);
-	store.take("allow_loopback", out.allow_loopback, parse_boolean);
-	store.take_list("join_seed", out.join_seeds, parse_seed);
-	store.take("data_dir", out.data_directory, parse_path);
-	store.take("node_id_path", out.node_id_path, parse_path);
-	store.take("token_path", out.token_path, parse_path);
-	store.take("migrate_from_local", out.migrate_from_local, parse_boolean);
-	store.take("migrate_force", out.migrate_force, parse_boolean);
-	store.take("migrate_verify", out.migrate_verify, parse_boolean);
-	store.take("profile", out.profile, parse_profile);
+	return type.read_by([&out, parse, limit = type.limit](ConfigReader &section, std::string_view key) {
+		const MaybeGiven<Value> other = out;
+		const auto take = [&](const std::string &written) {
+			return parse(written).and_then([&](const Item &item) -> Result<> {
+				if (other)
+					return refuse(
+						text("conflicts with ", other->name, ": use one of the two"));
+				if (!out)
+					out = {Value(), section.path_of(key)};
+				if constexpr (std::same_as<Value, Item>)
+					out->value = item;
+				else
+					out->value.push_back(item);
+				return {};
+			});
+		};
+		limit == 0 ? section.scalar(key, take) : section.scalars(key, limit, take);
+	});
 }
 
-void read_integration(ConfigReader &integration, ClusterKeys &out)
+ConfigKeys store_keys(const Config &config, ClusterKeys &out)
 {
-	integration.section("membership", [&](ConfigReader &membership) {
-		membership.number("min_voters", out.min_voters, 1, cluster::voter_limit_count);
-		membership.number("desired_voters", out.desired_voters, 1, cluster::voter_limit_count);
-		read_idle_membership(membership);
-	});
-	read_idle_integration(integration);
+	const ClusterConfig cluster = config.cluster.value_or(ClusterConfig());
+	const auto endpoint = [](const Endpoint &value) {
+		return setting::string("`IPV4:PORT`").shows(yaml_or_null(value));
+	};
+	const auto path = [](MaybeGiven<std::string> &key, const std::string &value) {
+		return given(setting::string("absolute path").shows(yaml_scalar(value)), key, parse_path);
+	};
+	const auto flag = [](MaybeGiven<bool> &key, bool value) {
+		return given(setting::flag().shows(yaml_boolean(value)), key, parse_boolean);
+	};
+	// `config explain` names the flag if that has set the key.
+	const auto or_flag = [](bool is_given, const char *name) {
+		return is_given ? std::vector<std::string>{name} : std::vector<std::string>();
+	};
+	const ClusterFlags &flags = config.flags;
+	// clang-format off
+	ConfigKeys keys{
+		{"cluster.store.bind", given(endpoint(cluster.bind), out.bind, parse_bind), "● Address of the cluster listener, which carries mTLS traffic between members.", {.aliases = or_flag(!!flags.bind, "--cluster-bind")}},
+		{"cluster.store.join_bind", given(endpoint(join_bind_of(cluster)), out.join_bind, parse_bind), "● Address of the join listener, which enrols new nodes.", {.fallback = "`bind`, with the next port", .otherwise = "the port after bind's", .aliases = or_flag(!!flags.join_bind, "--cluster-join-bind")}},
+		{"cluster.store.advertise", given(setting::string("`HOST:PORT`").shows(yaml_scalar(cluster.advertise)), out.advertise, parse_advertised), "● Address at which other members reach the cluster listener. It is included in the node's certificate. You must set it when `bind` is `0.0.0.0`.", {.otherwise = "bind", .aliases = or_flag(!!flags.advertise, "--cluster-advertise")}},
+		{"cluster.store.allow_loopback", flag(out.allow_loopback, cluster.allow_loopback), "Accepts a loopback `advertise` address although `bind` or a seed is not on loopback. Use it only when all nodes run on one host."},
+		{"cluster.store.join_seed", given(setting::string("seeds").list(seed_limit_count).shows(yaml_scalars(cluster.join_seeds)), out.join_seeds, parse_seed), "● Join listeners of members. An entry is an address (`10.0.0.1:9601`, `[2001:db8::1]:9601`), a hostname with an optional port (default 9601), or an SRV name (`_neuwerk-join._tcp.example.net`). The node tries the seeds in order, and SRV targets by priority, until one admits it. Without seeds, the node creates a cluster. An enrolled node does not need its seeds to start.", {.fallback = "none", .otherwise = "none, this node founds the cluster unless it is enrolled", .aliases = or_flag(!flags.join_seeds.empty(), "--join")}},
+		{"cluster.store.data_dir", path(out.data_directory, cluster.data_directory), "● Directory (mode 0700) for the member's certificate, key, CA and cluster identity.", {.fallback = "`<state>/cluster`", .aliases = or_flag(!!flags.data_directory, "--cluster-data-dir")}},
+		{"cluster.store.node_id_path", path(out.node_id_path, cluster.node_id_path), "● File that holds the node's UUID.", {.fallback = "`<state>/node_id`", .aliases = or_flag(!!flags.node_id_path, "--node-id-path")}},
+		{"cluster.store.token_path", path(out.token_path, cluster.token_path), "● File (mode 0600) that holds the bootstrap tokens. Create it with `neuwerkctl cluster token create` and copy it to every node.", {.fallback = "`<state>/bootstrap-token`", .aliases = or_flag(!!flags.token_path, "--bootstrap-token-path")}},
+		{"cluster.store.migrate_from_local", flag(out.migrate_from_local, cluster.migrate_from_local), "The first node [imports the records](../migrate/earlier-products.md) of the earlier Rust implementation, once. It cannot be combined with `join_seed`."},
+		{"cluster.store.migrate_force", flag(out.migrate_force, cluster.migrate_force), "The import replaces the cluster's existing records, once. Requires `migrate_from_local`."},
+		{"cluster.store.migrate_verify", flag(out.migrate_verify, cluster.migrate_verify), "Startup fails if the records differ from the imported files. Use it for one start only. Requires `migrate_from_local`."},
+		{"cluster.store.profile", given(setting::choice({"lan", "reference", "wan"}).shows(std::string(profile_name(cluster.profile))), out.profile, parse_profile), "Raft heartbeat interval and election timeout. `lan` uses 100 and 400 ms. `reference` uses 500 and 2000 ms, for slow disks. `wan` uses 1500 and 6000 ms. Failover takes half as long when the leader's process exits. Use the same value on every node."},
+	};
+	// clang-format on
+	for (ConfigKey &key : keys)
+		key.options.aliases.push_back("cluster" + key.path.substr(key.path.rfind('.')));
+	return keys;
 }
 
 template <typename Value>
@@ -179,19 +170,27 @@ Result<> lay_seeds_over(const std::vector<std::string> &written, ClusterKeys &ke
 
 } // namespace
 
-void read_cluster_keys(ConfigReader &top, ClusterKeys &out)
+ConfigKeys cluster_keys(Config &config, ClusterKeys &out)
 {
-	top.section("cluster", [&](ConfigReader &cluster) {
-		StoreSection(cluster, "cluster").take("role", out.role, parse_role);
-		read_store(cluster, "cluster", out);
-		cluster.number("certificate_life_s", out.certificate_life_s, certificate_life_min_s,
-			       certificate_life_max_s);
-		cluster.section("store",
-				[&](ConfigReader &store) { read_store(store, "cluster.store", out); });
-		read_label(cluster, "zone", out.zone);
+	const auto read_short_names = [&](ConfigReader &cluster) {
+		read_keys(cluster, store_keys(config, out), "cluster.store.");
+	};
+	const auto read_rest = [&](ConfigReader &cluster) {
+		read_label(cluster, "zone", config.gossip.zone);
 		read_distribution(cluster, out);
-	});
-	top.section("integration", [&](ConfigReader &integration) { read_integration(integration, out); });
+	};
+	const bool is_member = config.cluster.has_value();
+	const char *role = is_member ? "control_plane" : config.subscription ? "data_plane" : "standalone";
+	// clang-format off
+	return join_keys({{
+		{"cluster", setting::mapping().checked_by(read_rest), ""},
+		{"cluster.role", given(setting::choice({"standalone", "control_plane", "data_plane"}).shows(role), out.role, parse_role).then(read_short_names), "`control_plane` makes the node a cluster member. A `data_plane` [receives its policy](../cluster/modes.md) from control planes.", {.otherwise = is_member ? "a key or a flag below makes this node a member" : ""}},
+		{"cluster.certificate_life_s", setting::number(out.certificate_life_s, certificate_life_min_s, certificate_life_max_s), "Lifetime in seconds of the certificates that this node signs as leader. The default is 90 days. A certificate is renewed after two thirds of its lifetime. Use the same value on every node.", {.after = "cluster.store", .is_hidden = !is_member}},
+	}, hidden_if(!is_member, store_keys(config, out)), distribution_keys(config), hidden_if(!is_member, {
+		{"integration.membership.min_voters", setting::number(out.min_voters, 1, cluster::voter_limit_count), "Minimum number of voters. `members remove` and `voters set` need `--force` to go below it."},
+		{"integration.membership.desired_voters", setting::number(out.desired_voters, 1, cluster::voter_limit_count).shows(text(config.cluster.value_or(ClusterConfig()).desired_voters)), "Target number of voters, at least `min_voters`. Prefer an odd number. Further nodes join as [standby members](../cluster/raft.md#more-than-three-nodes). Use the same value on every node.", {.otherwise = "3, or min_voters where that is more"}},
+	})});
+	// clang-format on
 }
 
 Result<> lay_over(const ClusterFlags &flags, ClusterKeys &keys)

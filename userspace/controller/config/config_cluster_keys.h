@@ -3,8 +3,7 @@
 #pragma once
 
 #include "base/address.h"
-#include "controller/config/config.h"
-#include "controller/config/config_reader.h"
+#include "controller/config/section.h"
 
 #include <cstdint>
 #include <optional>
@@ -36,13 +35,12 @@ struct ClusterKeys {
 	std::uint32_t min_voters = ClusterConfig{}.min_voters;
 	std::uint32_t desired_voters = 0; // 0: not given
 	std::uint32_t certificate_life_s = ClusterConfig{}.certificate_life_s;
-	std::string zone;
 	std::optional<PublicationConfig> publication;
 	std::optional<SubscriptionConfig> subscription;
 };
 
 // The sections cluster and integration.
-void read_cluster_keys(ConfigReader &top, ClusterKeys &out);
+[[nodiscard]] ConfigKeys cluster_keys(Config &config, ClusterKeys &out);
 
 // Overrides keys with flags. Fails with invalid_argument, "--cluster-bind: …".
 [[nodiscard]] Result<> lay_over(const ClusterFlags &flags, ClusterKeys &keys);

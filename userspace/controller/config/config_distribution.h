@@ -1,4 +1,4 @@
-// Reads the keys of policy distribution and of the admin listener. This header is private to the module.
+// Declares the keys of policy distribution. This header is private to the module.
 #pragma once
 
 #include "controller/config/config_cluster_keys.h"
@@ -11,9 +11,6 @@ void read_distribution(ConfigReader &cluster, ClusterKeys &out);
 // Fills what depends on other sections.
 void settle_distribution(const ClusterKeys &keys, Config &config);
 
-void read_admin(ConfigReader &admin, Config &out);
-
-void read_interval(ConfigReader &section, std::string_view key, Duration &out, Duration min, Duration max);
-[[nodiscard]] std::string format_interval(Duration interval); // as the keys take it
+[[nodiscard]] ConfigKeys distribution_keys(const Config &config); // read_distribution reads them.
 
 } // namespace neuwerk::daemon

@@ -1,5 +1,4 @@
-// Reads one fabric: an entry of `fabrics` or `clusters` (Maverics), or `server.cluster` (knot).
-#include "controller/config/config_distribution.h"
+// Declares and reads one fabric: an entry of `fabrics` or `clusters` (Maverics), or `server.cluster` (knot).
 #include "controller/config/config_gossip.h"
 
 #include "base/spelling.h"
@@ -58,7 +57,7 @@ Result<> take_peer(const FabricAddress &given, FabricConfig &out)
 	return check_reachable(given);
 }
 
-bool read_keys(ConfigReader &section, std::string_view key, FabricConfig &out)
+bool read_shared_keys(ConfigReader &section, std::string_view key, FabricConfig &out)
 {
 	section.scalars(key, fabric::shared_key_limit_count, [&](const std::string &written) -> Result<> {
 		if (std::ranges::count(out.keys, written) != 0)
@@ -73,27 +72,44 @@ bool read_keys(ConfigReader &section, std::string_view key, FabricConfig &out)
 	return !out.keys.empty();
 }
 
+Result<> add_signer(FabricConfig &out, const std::string &written)
+{
+	const auto key = crypto::from_base64(written);
+	if (written == "members")
+		out.accepts_all_signers = true;
+	else if (key && key->size() == public_key_bytes)
+		out.signers.push_back(*key);
+	else
+		return refuse(
+			text('\'', written,
+			     "' is neither `members` nor a signer as `neuwerkctl fabric list` shows it"));
+	return {};
+}
+
+// A knot file has these keys too.
+ConfigKeys option_keys(FabricConfig &out)
+{
+	// clang-format off
+	return {
+		{"fabrics[].compression", setting::flag(out.compresses), "Compresses messages. Members can use different values.", {.aliases = {"server.cluster.compression"}}},
+		{"fabrics[].tcp_only", setting::flag(out.is_tcp_only), "Uses TCP instead of UDP. Members can use different values.", {.aliases = {"server.cluster.tcp_only"}}},
+		{"fabrics[].strict_transport", setting::flag(out.is_strict), "The node connects only over the transports (TCP, WebSocket) on which it also listens.", {.aliases = {"server.cluster.strict_transport"}}},
+		{"fabrics[].same_release", setting::flag(out.requires_same_release), "Rejects members with a different major or minor version.", {.aliases = {"server.cluster.same_release"}}},
+		{"fabrics[].required", setting::flag(out.is_required), "`/ready` fails while the node is not a member or none of its peers answers.", {.aliases = {"server.cluster.required"}}},
+		{"fabrics[].event_acl", setting::string("signers").list(FabricConfig::signer_limit_count).parsed_by(std::bind_front(add_signer, std::ref(out))), "The [trusted signers](../cluster/fabric.md#who-is-trusted) besides this node's own. The value `members` trusts every node that has the shared key. A list without it turns [trust in the key](../cluster/fabric.md#trust-in-the-shared-key) off.", {.aliases = {"server.cluster.event_acl"}}},
+	};
+	// clang-format on
+}
+
 void read_options(ConfigReader &section, FabricConfig &out)
 {
-	section.boolean("compression", out.compresses);
-	section.boolean("tcp_only", out.is_tcp_only);
-	section.boolean("strict_transport", out.is_strict);
-	section.boolean("same_release", out.requires_same_release);
-	section.boolean("required", out.is_required);
+	read_keys(section, option_keys(out), "fabrics[].");
 	out.has_event_acl = section.has("event_acl");
-	section.scalars("event_acl", FabricConfig::signer_limit_count,
-			[&](const std::string &written) -> Result<> {
-				const auto key = crypto::from_base64(written);
-				if (written == "members")
-					out.accepts_all_signers = true;
-				else if (key && key->size() == public_key_bytes)
-					out.signers.push_back(*key);
-				else
-					return refuse(text('\'', written,
-							   "' is neither `members` nor a signer as "
-							   "`neuwerkctl fabric list` shows it"));
-				return {};
-			});
+}
+
+KeyValue poll_interval_value(FabricConfig &out)
+{
+	return setting::interval(out.poll_interval, std::chrono::seconds(1), std::chrono::hours(1));
 }
 
 void read_addresses_of(ConfigReader &addresses, bool needs_data, FabricConfig &out)
@@ -124,7 +140,7 @@ void read_services(ConfigReader &dns, FabricConfig &out)
 		return (address ? Endpoint{*address, 53} : parse_endpoint(written))
 			.map([&](const Endpoint &server) { out.dns_server = server; });
 	});
-	read_interval(dns, "pollInterval", out.poll_interval, std::chrono::seconds(1), std::chrono::hours(1));
+	poll_interval_value(out).read(dns, "pollInterval");
 	dns.scalars("names", service_name_limit_count, [&](const std::string &written) -> Result<> {
 		out.service_names.push_back(written);
 		return written.starts_with('_')
@@ -194,6 +210,39 @@ void add(ConfigReader &section, FabricConfig made, bool is_disabled, FabricList 
 
 } // namespace
 
+ConfigKeys fabric_entry_keys()
+{
+	static FabricConfig defaults;
+	const KeyValue address = setting::string("address");
+	const KeyValue shared_keys = setting::string("keys").list(fabric::shared_key_limit_count);
+	const KeyOptions required{.fallback = "required"}, earlier{.status = KeyStatus::earlier};
+	// clang-format off
+	return join_keys({{
+		{"fabrics[].name", setting::string(std::string(plain_name_rule)), "It must be the same on every member.", required},
+		{"fabrics[].disabled", setting::flag().shows("false"), "Disables the fabric. Caches and sessions that use it become local to the node."},
+		{"fabrics[].addresses.membership", address, "UDP and TCP listen address. With a `wss://` URL, the fabric opens no port, and members connect to the API listener at that URL.", required},
+		{"fabrics[].addresses.data", address, "TCP listen address for messages larger than 1,400 bytes."},
+		{"fabrics[].addresses.advertise", address, "Address at which other members reach `membership`. The node follows changes made by DHCP or DNS, a late address and a changed route.", {.fallback = "the local address that faces the peers"}},
+		{"fabrics[].addresses.websocket", setting::string("`wss://` URL"), "URL of the API listener, for members that cannot connect over UDP or TCP."},
+		{"fabrics[].discovery.method", setting::choice({"static", "srvdns"}), "How the node finds other members. `static` needs `discovery.static`, and `srvdns` needs `discovery.srvDNS`."},
+		{"fabrics[].discovery.static.nodes", setting::entries(peer_limit_count), "Some members of the fabric. The list can include this node."},
+		{"fabrics[].discovery.static.nodes[].endpoints.membership", address, "Address of that member."},
+		{"fabrics[].discovery.srvDNS.names", setting::string("SRV names").list(service_name_limit_count), "SRV names that list members. The node contacts them in the order of their priorities. While DNS is unavailable, the node uses the last result."},
+		{"fabrics[].discovery.srvDNS.dnsAddress", setting::string("`ADDRESS` or `ADDRESS:PORT`"), "DNS server for the SRV lookups.", {.fallback = "the system's resolver"}},
+		{"fabrics[].discovery.srvDNS.pollInterval", poll_interval_value(defaults), "Interval between SRV lookups."},
+		{"fabrics[].encryption.psk", shared_keys, "Shared key, as 64 hexadecimal digits, 44 base64 characters or 32 plain characters. Prefer a [secret](../cluster/fabric.md#secrets) to a literal key. In a list, the primary key comes first.", required},
+		{"fabrics[].encryption.nodeKey.file", setting::string("absolute path"), "Private key from which the member id is derived. The node creates it if it is missing.", {.fallback = "`<state>/fabric/node.key`"}},
+		{"fabrics[].records", setting::flag().shows("false"), "The fabric replicates the policy, accounts and settings as a [leaderless cluster](../cluster/leaderless.md). Only one fabric can do so, and only on a node without the section `cluster`.", {.aliases = {"server.cluster.records"}}},
+		{"server.cluster", setting::mapping("mapping"), "In a knot file, it defines one fabric named `default`. Its default port is 3100. Without the section `cluster`, `records` defaults to `true` there.", earlier},
+		{"server.cluster.advertise_addr", address, "Address at which other members reach this node. With a `wss://` address, the API listens on that address's port on all interfaces, unless `http.bind` or a management interface is set.", earlier},
+		{"server.cluster.bind_addr", address, "Listen address. Without it, the node listens on the port of `advertise_addr` on all addresses. One of the two keys is required.", earlier},
+		{"server.cluster.peers", setting::string("addresses").list(peer_limit_count), "Addresses of some members.", earlier},
+		{"server.cluster.key", shared_keys, "The shared key, written as in `fabrics[].encryption.psk`. It is required.", earlier},
+		{"server.cluster.allow_leaf_nodes", setting::anything(), "It has no effect.", earlier},
+	}, option_keys(defaults)});
+	// clang-format on
+}
+
 void read_fabric_entry(ConfigReader &entry, bool is_of_clusters, FabricList &out)
 {
 	FabricConfig made;
@@ -208,9 +257,10 @@ void read_fabric_entry(ConfigReader &entry, bool is_of_clusters, FabricList &out
 	const bool has_discovery =
 		entry.section("discovery", [&](ConfigReader &discovery) { read_discovery(discovery, made); });
 	const bool has_encryption = entry.section("encryption", [&](ConfigReader &encryption) {
-		encryption.section("nodeKey",
-				   [&](ConfigReader &key) { read_path(key, "file", made.node_key_path); });
-		need(encryption, "psk", read_keys(encryption, "psk", made));
+		encryption.section("nodeKey", [&](ConfigReader &key) {
+			setting::path(made.node_key_path).read(key, "file");
+		});
+		need(encryption, "psk", read_shared_keys(encryption, "psk", made));
 	});
 	need(entry, "name", has_name);
 	need(entry, "addresses", has_addresses);
@@ -234,7 +284,7 @@ void read_knot_cluster(ConfigReader &cluster, FabricList &out)
 	cluster.pass_over("allow_leaf_nodes");
 	read_options(cluster, made);
 	read_records_key(cluster, made.name, true, out);
-	need(cluster, "key", read_keys(cluster, "key", made));
+	need(cluster, "key", read_shared_keys(cluster, "key", made));
 	need(cluster, "advertise_addr", has_address || made.bind);
 	if (made.advertise && !made.bind) {
 		const auto address = parse_address(made.advertise->host);

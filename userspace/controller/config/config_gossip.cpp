@@ -1,4 +1,4 @@
-// Reads all fabrics of a node, and the features that use them: caches, sessions and routing.
+// Declares the fabrics of a node, and the features that use them: caches, sessions and routing.
 #include "controller/config/config_gossip.h"
 
 #include "base/spelling.h"
@@ -86,17 +86,31 @@ void settle(FabricConfig &fabric, Config &config)
 				       " for its WebSockets: http.bind names another address"));
 }
 
-// A node replicates its records in one way. Beside `cluster`, a knot file only adds a fabric.
-Result<> settle_records(bool is_key_set, Config &config)
+void read_gossip(ConfigReader &top, Config &config, ConfigDraft &draft)
 {
-	if (config.gossip.records_fabric.empty() || (!config.cluster && !config.subscription))
-		return {};
-	if (is_key_set)
-		return refuse(
-			text("fabric ", config.gossip.records_fabric,
-			     ": `records: true` conflicts with the section `cluster`: use one of the two"));
-	config.gossip.records_fabric.clear();
-	return {};
+	GossipConfig &out = config.gossip;
+	FabricList list;
+	for (const std::string_view key : {"fabrics", "clusters"})
+		top.sections(key, fabric_limit_count,
+			     [&](ConfigReader &entry) { read_fabric_entry(entry, key == "clusters", list); });
+	top.section("server", [&](ConfigReader &server) {
+		read_label(server, "name", out.node_name);
+		read_label(server, "zone", out.zone);
+		server.section("cluster", [&](ConfigReader &cluster) { read_knot_cluster(cluster, list); });
+	});
+	if (!read_feature_flag(top))
+		for (const FabricConfig &fabric : std::exchange(list.fabrics, {})) {
+			list.disabled.push_back(fabric.name);
+			config.warnings.push_back(text("fabric ", fabric.name,
+						       " is off: features.experimental.clusters is false"));
+		}
+	read_services_on(top, list, out);
+	if (std::ranges::count(list.disabled, list.records_fabric) == 0)
+		out.records_fabric = list.records_fabric;
+	out.fabrics = std::move(list.fabrics);
+	for (FabricConfig &fabric : out.fabrics)
+		settle(fabric, config);
+	draft.is_records_key_set = list.is_records_key_set;
 }
 
 } // namespace
@@ -144,33 +158,51 @@ bool is_of_fabric(const ConfigReader &top)
 	return top.has("clusters") || top.has("fabrics") || top.is_section("server", "cluster");
 }
 
-std::function<Result<>(Config &)> read_gossip(ConfigReader &top, Config &config)
+// A node replicates its records in one way. Beside `cluster`, a knot file only adds a fabric.
+Result<> settle_records(bool is_key_set, Config &config)
+{
+	if (config.gossip.records_fabric.empty() || (!config.cluster && !config.subscription))
+		return {};
+	if (is_key_set)
+		return refuse(
+			text("fabric ", config.gossip.records_fabric,
+			     ": `records: true` conflicts with the section `cluster`: use one of the two"));
+	config.gossip.records_fabric.clear();
+	return {};
+}
+
+ConfigKeys gossip_keys(Config &config, ConfigDraft &draft)
 {
 	GossipConfig &out = config.gossip;
-	FabricList list;
-	for (const std::string_view key : {"fabrics", "clusters"})
-		top.sections(key, fabric_limit_count,
-			     [&](ConfigReader &entry) { read_fabric_entry(entry, key == "clusters", list); });
-	top.section("server", [&](ConfigReader &server) {
-		read_label(server, "name", out.node_name);
-		read_label(server, "zone", out.zone);
-		server.section("cluster", [&](ConfigReader &cluster) { read_knot_cluster(cluster, list); });
-	});
-	if (!read_feature_flag(top))
-		for (const FabricConfig &fabric : std::exchange(list.fabrics, {})) {
-			list.disabled.push_back(fabric.name);
-			config.warnings.push_back(text("fabric ", fabric.name,
-						       " is off: features.experimental.clusters is false"));
-		}
-	read_services_on(top, list, out);
-	top.section("secrets",
-		    [&](ConfigReader &secrets) { read_path(secrets, "directory", out.secrets_directory); });
-	if (std::ranges::count(list.disabled, list.records_fabric) == 0)
-		out.records_fabric = list.records_fabric;
-	out.fabrics = std::move(list.fabrics);
-	for (FabricConfig &fabric : out.fabrics)
-		settle(fabric, config);
-	return std::bind_front(settle_records, list.is_records_key_set);
+	const auto read = [&](ConfigReader &top, auto) { read_gossip(top, config, draft); };
+	const auto label = [](const std::string &value) {
+		return setting::string(text("up to ", fabric::label_limit_bytes, " bytes"))
+			.shows(yaml_or_null(value));
+	};
+	std::vector<std::string> caches;
+	for (const CacheConfig &cache : out.caches)
+		caches.push_back(text("{name: ", yaml_scalar(cache.name),
+				      cache.fabric.empty() ? ""
+							   : text(", type: cluster, cluster: {name: ",
+								  yaml_scalar(cache.fabric), '}'),
+				      '}'));
+	// clang-format off
+	return join_keys({{
+		{"server.name", label(out.node_name), "Name of this member.", {.fallback = "the hostname", .otherwise = "the host's"}},
+		{"server.zone", label(out.zone), "Free-form zone label. Members in the same zone share DNS grants.", {.otherwise = "none", .aliases = {"cluster.zone"}}},
+		{"fabrics", setting::entries(fabric_limit_count).shows(yaml_fabrics(out)).read_by(read), "The [fabrics](../cluster/fabric.md) that this node joins.", {.otherwise = "none", .aliases = {"clusters", "server.cluster"}}},
+	}, fabric_entry_keys(), {
+		{"features", KeyValue{"", R"({"type": "object", "properties": {"experimental.clusters": {"enum": [true, false, "enabled", "disabled"]}}})"}, ""},
+		{"features.experimental.clusters", KeyValue{"`true`, `false`, `enabled` or `disabled`", R"({"enum": [true, false, "enabled", "disabled"]})"}, "`false` disables all fabrics. Maverics writes `experimental.clusters` as one key, which is accepted too.", {.fallback = "`true`", .status = KeyStatus::earlier}},
+		{"caches", setting::entries(cache_limit_count).shows(yaml_list(caches)), "Named [caches](../cluster/fabric.md#caches)."},
+		{"caches[].name", setting::string(std::string(plain_name_rule)), "Unique name of the cache. `local_default` is reserved.", {.fallback = "required"}},
+		{"caches[].type", setting::choice({"local", "cluster"}).shows("local"), "With `cluster`, the members of a fabric share the cache."},
+		{"caches[].cluster.name", setting::string("name"), "The fabric for `type: cluster`."},
+		{"session.store.type", setting::choice({"local", "cluster"}).shows(out.session_fabric.empty() ? "local" : "cluster"), "With `cluster`, the members of a fabric share their [sessions](../cluster/fabric.md#sessions)."},
+		{"session.store.cluster.name", setting::string("name").shows(yaml_or_null(out.session_fabric)), "The fabric for `type: cluster`.", {.is_hidden = out.session_fabric.empty()}},
+		{"secrets.directory", setting::path(out.secrets_directory), "Directory of [secret](../cluster/fabric.md#secrets) files."},
+	}});
+	// clang-format on
 }
 
 } // namespace neuwerk::daemon

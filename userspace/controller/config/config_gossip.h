@@ -21,8 +21,8 @@ void read_fabric_entry(ConfigReader &entry, bool is_of_clusters, FabricList &out
 void read_knot_cluster(ConfigReader &cluster, FabricList &out);
 
 [[nodiscard]] bool is_of_fabric(const ConfigReader &top);
-// After paths and http. Call the result when the role of the node is known.
-[[nodiscard]] std::function<Result<>(Config &)> read_gossip(ConfigReader &top, Config &out);
+[[nodiscard]] ConfigKeys fabric_entry_keys();
+[[nodiscard]] std::string yaml_fabrics(const GossipConfig &config); // without the keys that the file contains
 // Reads `type` and `cluster.name` of a section that can use a fabric. The name is empty if it uses none.
 [[nodiscard]] std::string read_place(ConfigReader &section);
 

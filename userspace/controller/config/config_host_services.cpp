@@ -1,4 +1,4 @@
-// Reads, checks and formats the entries of dataplane.host_services.
+// Declares, checks and formats the entries of dataplane.host_services.
 #include "controller/config/config_sections.h"
 
 #include "base/spelling.h"
@@ -89,27 +89,38 @@ std::string fault_of_service(const HostService &service, const DataplaneConfig &
 	return {};
 }
 
+void read_host_service(ConfigReader &entry, DataplaneConfig &out)
+{
+	HostService &service = out.host_services.emplace_back();
+	entry.scalar("proto",
+		     [&](const std::string &written) { return read_service_protocol(written, service); });
+	read_service_port(entry, service);
+	side_value(service.side).read(entry, "side");
+	read_service_sources(entry, service);
+	for (const char *key : {"side", "sources"}) // An empty template variable must not open the service.
+		if (entry.is_null(key))
+			entry.refuse(key, "the value is missing: remove the key to lift this restriction");
+	if (const std::string fault = fault_of_service(service, out); !fault.empty())
+		entry.refuse("", fault);
+}
+
 } // namespace
 
-void read_host_services(ConfigReader &dataplane, DataplaneConfig &out)
+ConfigKeys host_service_keys(DataplaneConfig &out)
 {
-	dataplane.sections("host_services", NW_HOST_SERVICE_LIMIT, [&](ConfigReader &entry) {
-		HostService &service = out.host_services.emplace_back();
-		entry.scalar("proto", [&](const std::string &written) {
-			return read_service_protocol(written, service);
-		});
-		read_service_port(entry, service);
-		entry.scalar("side",
-			     [&](const std::string &written) { return read_side(written, service.side); });
-		read_service_sources(entry, service);
-		for (const char *key :
-		     {"side", "sources"}) // An empty template variable must not open the service.
-			if (entry.is_null(key))
-				entry.refuse(key,
-					     "the value is missing: remove the key to lift this restriction");
-		if (const std::string fault = fault_of_service(service, out); !fault.empty())
-			entry.refuse("", fault);
-	});
+	std::vector<std::string> shown;
+	std::ranges::transform(out.host_services, std::back_inserter(shown), format_host_service);
+	const auto read = [&out](ConfigReader &entry) { read_host_service(entry, out); };
+	// clang-format off
+	return {
+		{"dataplane.host_services", setting::entries(NW_HOST_SERVICE_LIMIT, read).shows(yaml_list(shown)), "[Services of this host](../network/host.md) that stay reachable on the data ports, such as `{proto: tcp, port: 22}`. SNAT never allocates their ports."},
+		{"dataplane.host_services[].proto", setting::string(std::string(service_protocols)), "Protocol of the service.", {.fallback = "required"}},
+		{"dataplane.host_services[].port", setting::number(1, UINT16_MAX), "Port on this host. `tcp` and `udp` need it, and the other protocols have none."},
+		{"dataplane.host_services[].from_port", setting::number(1, UINT16_MAX), "Replaces `port` for `udp`, and admits packets from this remote port. `{proto: udp, from_port: 123}` admits [replies from NTP servers](../network/host.md#outbound-connections-from-the-host)."},
+		{"dataplane.host_services[].side", setting::choice({"inside", "outside", "both"}), "Restricts the entry to the ports of this side.", {.fallback = "all ports"}},
+		{"dataplane.host_services[].sources", setting::string("networks").list(NW_HOST_SOURCE_LIMIT), "Restricts the entry to these IPv4 or IPv6 sources.", {.fallback = "all sources"}},
+	};
+	// clang-format on
 }
 
 void add_host_service_warnings(Config &config)

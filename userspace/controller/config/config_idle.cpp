@@ -5,7 +5,6 @@
 #include "base/text.h"
 
 #include <algorithm>
-#include <initializer_list>
 
 namespace neuwerk::daemon {
 
@@ -14,60 +13,25 @@ namespace {
 constexpr std::uint32_t thread_limit_count = 1024;
 constexpr std::uint32_t period_limit_s = 86'400, sweep_limit_s = 3600;
 
-struct IdleKey {
-	std::string_view path, why;
-};
-constexpr std::string_view own_threads = "neuwerkd chooses its thread count automatically";
-constexpr std::string_view no_polling = "Kubernetes sources follow a watch, without polling";
-constexpr std::string_view no_cloud = "this build has no cloud integration";
-constexpr std::string_view no_proxy = "Neuwerk is not an HTTP proxy: it filters packets on dataplane.ports";
-constexpr std::string_view no_overlay = "Neuwerk terminates no overlay";
-constexpr std::string_view host_network =
-	"the host's network configuration gives the data ports their addresses";
-constexpr std::string_view growing_table = "the flow table grows by itself, up to dataplane.flow_lines_max";
-constexpr std::string_view other_engine = "it tunes the packet engine of the earlier implementation";
-constexpr IdleKey idle_keys[] = {
-	{"runtime.controlplane_worker_threads", own_threads},
-	{"runtime.http_worker_threads", own_threads},
-	{"runtime.kubernetes.reconcile_interval_secs", no_polling},
-	{"dataplane.admission.max_pending_tls_flows", "the number of waiting TLS flows has a fixed limit"},
-	{"integration.route_name", no_cloud},
-	{"integration.cluster_name", no_cloud},
-	{"integration.drain_timeout_secs", no_cloud},
-	{"integration.reconcile_interval_secs", no_cloud},
-	{"integration.membership.auto_evict_terminating", no_cloud},
-	{"integration.membership.stale_after_secs", no_cloud},
-	{"dataplane.encap_mtu", no_overlay},
-	{"dataplane.dhcp_timeout_secs", host_network},
-	{"dataplane.dhcp_retry_max", host_network},
-	{"dataplane.dhcp_lease_min_secs", host_network},
-	{"dataplane.flow_table_capacity", growing_table},
-	{"dataplane.nat_table_capacity", growing_table},
-	{"dataplane.syn_only_enabled", other_engine},
-	{"dataplane.detailed_observability", other_engine},
-	{"dpdk", other_engine},
-	{"listeners", no_proxy},
-	{"routes", no_proxy},
-	{"backends", no_proxy},
-};
+constexpr const char *own_threads = "neuwerkd chooses its thread count automatically";
+constexpr const char *no_polling = "Kubernetes sources follow a watch, without polling";
+constexpr const char *no_cloud = "this build has no cloud integration";
+constexpr const char *no_proxy = "Neuwerk is not an HTTP proxy: it filters packets on dataplane.ports";
+constexpr const char *no_overlay = "Neuwerk terminates no overlay";
+constexpr const char *host_network = "the host's network configuration gives the data ports their addresses";
+constexpr const char *growing_table = "the flow table grows by itself, up to dataplane.flow_lines_max";
+constexpr const char *other_engine = "it tunes the packet engine of the earlier implementation";
 
 // `ours` is the only supported value. `others` are recognised but not supported.
-void read_only_choice(ConfigReader &section, std::string_view key, std::string_view ours,
-		      std::initializer_list<std::string_view> others, std::string_view why)
+KeyValue only_choice(const std::string &ours, const std::vector<std::string> &others, const char *why)
 {
-	section.scalar(key, [&](const std::string &written) -> Result<> {
+	return setting::choice({ours}).parsed_by([=](const std::string &written) -> Result<> {
 		if (written == ours)
 			return {};
 		if (std::ranges::find(others, written) != others.end())
 			return refuse(text('\'', written, "': ", why, ": only ", ours));
 		return refuse(text('\'', written, "' is not ", ours));
 	});
-}
-
-void read_number(ConfigReader &section, std::string_view key, std::uint32_t min, std::uint32_t max)
-{
-	std::uint32_t unused = 0;
-	section.number(key, unused, min, max);
 }
 
 // A node that ignored these keys would have no address, or would trust another gateway.
@@ -81,70 +45,83 @@ void read_dpdk(ConfigReader &dpdk)
 	}
 }
 
-} // namespace
+ConfigKeys idle_dataplane_keys(Config &config)
+{
+	const KeyValue any = setting::anything().read_by(&ConfigReader::pass_over);
+	const KeyOptions earlier{.status = KeyStatus::earlier}, ignored{.status = KeyStatus::ignored};
+	// clang-format off
+	return {
+		{"dataplane.dns_allowlist_idle_secs", setting::number(config.grant_idle_alias_s, 2, period_limit_s), "Sets `dns.grant_idle_secs`.", earlier},
+		{"dataplane.dns_allowlist_gc_interval_secs", setting::number(config.grant_sweep_alias_s, 1, sweep_limit_s), "Sets `dns.grant_sweep_secs`.", earlier},
+		{"dataplane.encap_mode", only_choice("none", {"vxlan", "geneve"}, no_overlay), "Neuwerk terminates no overlay.", earlier},
+		{"dataplane.encap_mtu", any, no_overlay, ignored},
+		{"dataplane.dhcp_timeout_secs", any, host_network, ignored},
+		{"dataplane.dhcp_retry_max", any, host_network, ignored},
+		{"dataplane.dhcp_lease_min_secs", any, host_network, ignored},
+		{"dataplane.flow_table_capacity", any, growing_table, ignored},
+		{"dataplane.nat_table_capacity", any, growing_table, ignored},
+		{"dataplane.syn_only_enabled", any, other_engine, ignored},
+		{"dataplane.detailed_observability", any, other_engine, ignored},
+	};
+	// clang-format on
+}
 
 // Absent keys are not read, so that no error suggests them.
-void read_idle_dataplane(ConfigReader &dataplane, Config &config)
-{
-	for (const std::string &key : dataplane.keys())
-		if (key == "encap_mode")
-			read_only_choice(dataplane, key, "none", {"vxlan", "geneve"}, no_overlay);
-		else if (key == "dns_allowlist_idle_secs")
-			dataplane.number(key, config.grant_idle_alias_s, 2, period_limit_s);
-		else if (key == "dns_allowlist_gc_interval_secs")
-			dataplane.number(key, config.grant_sweep_alias_s, 1, sweep_limit_s);
-		else if (std::ranges::count(idle_keys, "dataplane." + key, &IdleKey::path) != 0)
-			dataplane.pass_over(key);
-}
-
-void read_idle_bootstrap(ConfigReader &bootstrap)
-{
-	read_only_choice(bootstrap, "cloud_provider", "none", {"aws", "azure", "gcp"}, no_cloud);
-	read_only_choice(bootstrap, "data_plane_mode", "dpdk", {"tun", "tap"},
-			 "packets are always processed by XDP and DPDK");
-}
-
-void read_idle_sections(ConfigReader &top, Config &config)
+void read_idle_sections(ConfigReader &top, Config &config, ConfigDraft &draft)
 {
 	for (const char *key : {"listeners", "routes", "backends"})
 		top.pass_over(key);
 	if (top.has("dpdk"))
 		top.section("dpdk", read_dpdk);
-	top.section("runtime", [&](ConfigReader &runtime) {
-		read_number(runtime, "controlplane_worker_threads", 1, thread_limit_count);
-		read_number(runtime, "http_worker_threads", 1, thread_limit_count);
-		runtime.section("kubernetes", [&](ConfigReader &kubernetes) {
-			read_number(kubernetes, "reconcile_interval_secs", 1, period_limit_s);
-			kubernetes.number("stale_grace_secs", config.kubernetes_grace_s, 0, period_limit_s);
-		});
-	});
+	top.section("runtime",
+		    [&](ConfigReader &runtime) { read_keys(runtime, idle_keys(config, draft), "runtime."); });
 }
 
-void read_idle_integration(ConfigReader &integration)
+} // namespace
+
+void read_idle_dataplane(ConfigReader &dataplane, Config &config)
 {
-	std::string unused;
-	read_only_choice(integration, "mode", "none", {"aws-asg", "azure-vmss", "gcp-mig"}, no_cloud);
-	integration.string("route_name", unused);
-	integration.string("cluster_name", unused);
-	read_number(integration, "drain_timeout_secs", 1, period_limit_s);
-	read_number(integration, "reconcile_interval_secs", 1, period_limit_s);
+	const ConfigKeys keys = idle_dataplane_keys(config);
+	for (const std::string &name : dataplane.keys())
+		if (const auto key = std::ranges::find(keys, "dataplane." + name, &ConfigKey::path);
+		    key != keys.end())
+			key->value.read(dataplane, name);
 }
 
-void read_idle_membership(ConfigReader &membership)
+ConfigKeys idle_keys(Config &config, ConfigDraft &draft)
 {
-	bool unused = false;
-	membership.boolean("auto_evict_terminating", unused);
-	read_number(membership, "stale_after_secs", 0, period_limit_s);
-}
-
-std::vector<std::string> idle_warnings(const ConfigReader::Written &written)
-{
-	std::vector<std::string> warnings;
-	for (const IdleKey &key : idle_keys)
-		if (const auto found = written.find(std::string(key.path)); found != written.end())
-			warnings.push_back(
-				text(key.path, " has no effect (line ", found->second, "): ", key.why));
-	return warnings;
+	const auto read = [&](ConfigReader &top, auto) { read_idle_sections(top, config, draft); };
+	const auto number = [&](std::uint32_t min, std::uint32_t max) {
+		return setting::number(draft.unused_number, min, max);
+	};
+	const KeyOptions earlier{.status = KeyStatus::earlier}, ignored{.status = KeyStatus::ignored};
+	ConfigKeys of_dataplane = idle_dataplane_keys(config);
+	for (ConfigKey &key : of_dataplane)
+		key.value.read = nullptr; // read_idle_dataplane reads those that are present.
+					  // clang-format off
+	return join_keys({{
+		{"bootstrap.cloud_provider", only_choice("none", {"aws", "azure", "gcp"}, no_cloud), "Neuwerk has no cloud integration.", earlier},
+		{"bootstrap.data_plane_mode", only_choice("dpdk", {"tun", "tap"}, "packets are always processed by XDP and DPDK"), "Packets are always processed by XDP and DPDK.", earlier},
+		{"runtime", setting::mapping().read_by(read), ""},
+		{"runtime.controlplane_worker_threads", number(1, thread_limit_count), own_threads, ignored},
+		{"runtime.http_worker_threads", number(1, thread_limit_count), own_threads, ignored},
+		{"runtime.kubernetes.reconcile_interval_secs", number(1, period_limit_s), no_polling, ignored},
+		{"runtime.kubernetes.stale_grace_secs", setting::number(config.kubernetes_grace_s, 0, period_limit_s), "Seconds for which [Kubernetes members](../policy/kubernetes.md#outages) stay in their groups after their API server has become unreachable.", {.after = "feeds"}},
+		{"dataplane.admission.max_pending_tls_flows", number(1, flow_limit_max), "the number of waiting TLS flows has a fixed limit", ignored},
+		{"integration.mode", only_choice("none", {"aws-asg", "azure-vmss", "gcp-mig"}, no_cloud), "Neuwerk has no cloud integration.", earlier},
+		{"integration.route_name", setting::string(draft.unused_text, "text"), no_cloud, ignored},
+		{"integration.cluster_name", setting::string(draft.unused_text, "text"), no_cloud, ignored},
+		{"integration.drain_timeout_secs", number(1, period_limit_s), no_cloud, ignored},
+		{"integration.reconcile_interval_secs", number(1, period_limit_s), no_cloud, ignored},
+		{"integration.membership.auto_evict_terminating", setting::flag(draft.unused_flag), no_cloud, ignored},
+		{"integration.membership.stale_after_secs", number(0, period_limit_s), no_cloud, ignored},
+	}, of_dataplane, {
+		{"dpdk", setting::anything(), other_engine, ignored},
+		{"listeners", setting::anything(), no_proxy, ignored},
+		{"routes", setting::anything(), no_proxy, ignored},
+		{"backends", setting::anything(), no_proxy, ignored},
+	}});
+					  // clang-format on
 }
 
 } // namespace neuwerk::daemon

@@ -1,4 +1,4 @@
-// Reads and explains dataplane.snat, dataplane.nat and dataplane.admission.
+// Declares dataplane.snat, dataplane.nat and dataplane.admission.
 #include "controller/config/config_sections.h"
 
 #include "base/spelling.h"
@@ -11,24 +11,14 @@ namespace neuwerk::daemon {
 namespace {
 
 constexpr std::uint16_t lowest_external_port = 1024;
-constexpr std::uint32_t flow_limit_max = 1'000'000'000, rate_limit_max = 10'000'000;
+constexpr std::uint32_t rate_limit_max = 10'000'000;
 // The first pool is the default one, and the last holds the inbound addresses.
 constexpr std::size_t group_limit_count = NW_NAT_POOL_LIMIT - 2;
 
-constexpr struct {
-	const char *key;
-	__u32 nw_admission_limits::*value;
-	std::uint32_t max;
-} limit_keys[] = {
-	{"max_active_flows", &nw_admission_limits::flows, flow_limit_max},
-	{"max_active_nat_entries", &nw_admission_limits::translated_flows, flow_limit_max},
-	{"max_active_flows_per_source_group", &nw_admission_limits::flows_per_group, flow_limit_max},
-	{"max_active_flows_per_source", &nw_admission_limits::flows_per_source, flow_limit_max},
-	{"max_ports_per_source", &nw_admission_limits::ports_per_source, UINT16_MAX},
-	{"max_new_flows_per_second_per_source", &nw_admission_limits::new_flows_per_source_s, rate_limit_max},
-	{"max_new_flows_per_second_per_source_group", &nw_admission_limits::new_flows_per_group_s,
-	 rate_limit_max},
-};
+std::string yaml_addresses(const std::vector<Address> &addresses)
+{
+	return yaml_scalars(addresses, format_address);
+}
 
 Result<> add_external_address(const std::string &written, std::vector<Address> &out)
 {
@@ -44,10 +34,13 @@ Result<> add_external_address(const std::string &written, std::vector<Address> &
 	return {};
 }
 
-void read_external_addresses(ConfigReader &section, std::string_view key, std::vector<Address> &out)
+KeyValue external_addresses(std::vector<Address> &out)
 {
-	section.scalars(key, NW_EXTERNAL_LIMIT,
-			[&](const std::string &written) { return add_external_address(written, out); });
+	const auto add = [&out](const std::string &written) { return add_external_address(written, out); };
+	return setting::string("IPv4 addresses")
+		.list(NW_EXTERNAL_LIMIT)
+		.parsed_by(add)
+		.shows(yaml_addresses(out));
 }
 
 // Reads "auto" or "none" in any letter case, or an address.
@@ -80,7 +73,7 @@ void read_snat_section(ConfigReader &snat, DataplaneConfig &out)
 			       ? read_snat_value(mode, out)
 			       : refuse(text('\'', written, "' is not auto, none or static"));
 	});
-	read_external_addresses(snat, "ip", out.snat_addresses);
+	external_addresses(out.snat_addresses).read(snat, "ip");
 	if (mode.empty())
 		snat.refuse("", "mode is missing: auto, none or static");
 	else if ((mode == "static") == out.snat_addresses.empty())
@@ -132,7 +125,7 @@ void read_groups(ConfigReader &groups, std::vector<NatGroup> &out)
 	std::ranges::sort(names); // Reordering the file must not renumber the pools.
 	for (const std::string &name : names) {
 		out.push_back({name, {}});
-		read_external_addresses(groups, name, out.back().addresses);
+		external_addresses(out.back().addresses).read(groups, name);
 		if (name.empty())
 			groups.refuse("", "a group name is empty");
 		if (out.back().addresses.empty())
@@ -140,28 +133,8 @@ void read_groups(ConfigReader &groups, std::vector<NatGroup> &out)
 	}
 }
 
-const char *mapping_name(bool is_endpoint_independent)
+void check_nat(ConfigReader &nat, const DataplaneConfig &out)
 {
-	return is_endpoint_independent ? "endpoint_independent" : "endpoint_dependent";
-}
-
-void read_nat_section(ConfigReader &nat, DataplaneConfig &out)
-{
-	nat.scalar("ports", [&](const std::string &written) { return read_port_range(written, out.nat); });
-	nat.scalar("mapping", [&](const std::string &written) -> Result<> {
-		out.nat.is_endpoint_independent = written == mapping_name(true);
-		if (written != mapping_name(out.nat.is_endpoint_independent))
-			return refuse(
-				text('\'', written, "' is not endpoint_dependent or endpoint_independent"));
-		return {};
-	});
-	nat.section("groups", [&](ConfigReader &groups) { read_groups(groups, out.nat.groups); });
-	read_external_addresses(nat, "inbound_addresses", out.nat.inbound_addresses);
-	nat.boolean("floating", out.nat.is_floating);
-	nat.scalars("exempt", NW_EXEMPT_LIMIT, [&](const std::string &written) {
-		return parse_ipv4_network(written).map(
-			[&](const Network &network) { out.nat.exempt.push_back(network); });
-	});
 	if (out.snat_mode == NW_SNAT_NONE && (!out.nat.groups.empty() || !out.nat.inbound_addresses.empty()))
 		nat.refuse(out.nat.groups.empty() ? "inbound_addresses" : "groups",
 			   "needs address translation, but dataplane.snat is none");
@@ -202,28 +175,24 @@ void complete_uplinks(ConfigReader &dataplane, DataplaneConfig &out)
 				      count, " external addresses; the limit is ", int{NW_EXTERNAL_LIMIT}));
 }
 
-void read_admission(ConfigReader &admission, nw_admission_limits &out)
-{
-	bool has_fair_shares = out.has_fair_shares != 0;
-	admission.boolean("fair_shares", has_fair_shares);
-	out.has_fair_shares = has_fair_shares ? 1 : 0;
-	for (const auto &[key, value, max] : limit_keys)
-		admission.number(key, out.*value, 1, max);
-	std::uint32_t unused = 0; // config_idle.cpp warns of it.
-	admission.number("max_pending_tls_flows", unused, 1, flow_limit_max);
-}
-
-std::string yaml_addresses(const std::vector<Address> &addresses)
-{
-	return yaml_scalars(addresses, [](const Address &address) { return format_address(address); });
-}
-
 std::string yaml_snat(const DataplaneConfig &config)
 {
 	if (config.snat_mode != NW_SNAT_STATIC)
 		return config.snat_mode == NW_SNAT_NONE ? "none" : "auto";
 	return config.snat_addresses.size() == 1 ? format_address(config.snat_addresses.front())
 						 : yaml_addresses(config.snat_addresses);
+}
+
+KeyValue groups_value(std::vector<NatGroup> &out)
+{
+	std::string shown;
+	for (const NatGroup &group : out)
+		shown += text(shown.empty() ? "" : ", ", yaml_scalar(group.name), ": ",
+			      yaml_addresses(group.addresses));
+	return KeyValue{text("mapping of up to ", group_limit_count, " groups"),
+			R"({"type": "object", "additionalProperties": {"type": ["string", "array"]}})"}
+		.shows(text('{', shown, '}'))
+		.checked_by([&out](ConfigReader &groups) { read_groups(groups, out); });
 }
 
 } // namespace
@@ -262,36 +231,48 @@ std::string yaml_uplink_nat(const UplinkNat &uplink)
 	return yaml_addresses(uplink.addresses);
 }
 
-void read_nat_and_admission(ConfigReader &dataplane, DataplaneConfig &out)
+ConfigKeys nat_keys(DataplaneConfig &out)
 {
-	read_snat(dataplane, out);
-	dataplane.section("nat", [&](ConfigReader &nat) { read_nat_section(nat, out); });
-	complete_uplinks(dataplane, out);
-	dataplane.section("admission",
-			  [&](ConfigReader &section) { read_admission(section, out.admission); });
+	NatConfig &nat = out.nat;
+	const auto read_any_form = [&out](ConfigReader &dataplane, auto) { read_snat(dataplane, out); };
+	const auto check = [&out](ConfigReader &section) { check_nat(section, out); };
+	const auto complete = [&out](ConfigReader &dataplane) { complete_uplinks(dataplane, out); };
+	const auto read_range = [&nat](const std::string &written) { return read_port_range(written, nat); };
+	// clang-format off
+	return {
+		{"dataplane.snat", KeyValue{"`auto`, `none`, an IPv4 address or a list", R"({"type": ["string", "array", "object"]})"}.shows(yaml_snat(out)).read_by(read_any_form), "[Source NAT](../network/nat.md) for IPv4. `auto` translates to the address of each outside port that masquerade would take. `none` routes without translation. An IPv4 address translates to that address. A list of addresses is a [pool](../network/nat.md#pools)."},
+		{"dataplane.snat.mode", setting::choice({"auto", "none", "static"}), "The longer form of `dataplane.snat`, as in `snat: {mode: static, ip: 203.0.113.9}`."},
+		{"dataplane.snat.ip", setting::string("IPv4 addresses").list(NW_EXTERNAL_LIMIT), "The addresses for `mode: static`."},
+		{"dataplane.nat", setting::mapping().checked_by(check).then(complete), ""},
+		{"dataplane.nat.ports", setting::string("port range").parsed_by(read_range).shows(nat.last_port == 0 ? "null" : text(nat.first_port, '-', nat.last_port)), "Range of the external ports. The host's own ports, 28672–32767, are always skipped. [A part of the range](../network/nat.md#ports-of-the-proxy) belongs to the proxy while it runs.", {.otherwise = "1024-65535"}},
+		{"dataplane.nat.mapping", setting::choice(nat.is_endpoint_independent, {{"endpoint_dependent", false}, {"endpoint_independent", true}}), "With `endpoint_independent`, a client socket has one external port for all destinations."},
+		{"dataplane.nat.groups", groups_value(nat.groups), "Maps the ID of a source group to one or more external addresses."},
+		{"dataplane.nat.inbound_addresses", external_addresses(nat.inbound_addresses), "Further external addresses for port forwards."},
+		{"dataplane.nat.floating", setting::flag(nat.is_floating), "Another program, such as keepalived, puts the external addresses on the outside port."},
+		{"dataplane.nat.exempt", setting::list(nat.exempt, NW_EXEMPT_LIMIT, "IPv4 networks", parse_ipv4_network, format_network), "Clients reach these networks [without NAT](../network/nat.md#networks-without-nat)."},
+	};
+	// clang-format on
 }
 
-void explain_nat_and_admission(ConfigPage &page, const DataplaneConfig &config)
+ConfigKeys admission_keys(nw_admission_limits &out)
 {
-	const NatConfig &nat = config.nat;
-	page.line("dataplane.snat", yaml_snat(config));
-	page.line("dataplane.nat.ports",
-		  nat.last_port == 0 ? "null" : text(nat.first_port, '-', nat.last_port), {}, "1024-65535");
-	page.line("dataplane.nat.mapping", mapping_name(nat.is_endpoint_independent));
-	std::string groups;
-	for (const NatGroup &group : nat.groups)
-		groups += text(groups.empty() ? "" : ", ", yaml_scalar(group.name), ": ",
-			       yaml_addresses(group.addresses));
-	page.line("dataplane.nat.groups", text('{', groups, '}'));
-	page.line("dataplane.nat.inbound_addresses", yaml_addresses(nat.inbound_addresses));
-	page.line("dataplane.nat.floating", yaml_boolean(nat.is_floating));
-	page.line("dataplane.nat.exempt", yaml_scalars(nat.exempt, format_network));
-	page.line("dataplane.admission.fair_shares", yaml_boolean(config.admission.has_fair_shares != 0));
-	for (const auto &limit : limit_keys) {
-		const std::uint32_t value = config.admission.*limit.value;
-		page.line(text("dataplane.admission.", limit.key), value == 0 ? "null" : text(value), {},
-			  "no limit");
-	}
+	const auto read_shares = [&out](ConfigReader &admission, auto name) {
+		if (bool is_on = false; admission.boolean(name, is_on))
+			out.has_fair_shares = is_on ? 1 : 0;
+	};
+	const KeyOptions unlimited{.otherwise = "no limit"};
+	// clang-format off
+	return {
+		{"dataplane.admission.fair_shares", setting::flag().shows(yaml_boolean(out.has_fair_shares != 0)).read_by(read_shares), "Reserves a part of the flow table, the external ports and the slow path for light sources."},
+		{"dataplane.admission.max_active_flows", setting::number(out.flows, 1, flow_limit_max), "All flows.", unlimited},
+		{"dataplane.admission.max_active_nat_entries", setting::number(out.translated_flows, 1, flow_limit_max), "Translated flows.", unlimited},
+		{"dataplane.admission.max_active_flows_per_source_group", setting::number(out.flows_per_group, 1, flow_limit_max), "Flows of each source group.", unlimited},
+		{"dataplane.admission.max_active_flows_per_source", setting::number(out.flows_per_source, 1, flow_limit_max), "Flows of each source address.", unlimited},
+		{"dataplane.admission.max_ports_per_source", setting::number(out.ports_per_source, 1, UINT16_MAX), "External ports of each source towards one remote endpoint.", unlimited},
+		{"dataplane.admission.max_new_flows_per_second_per_source", setting::number(out.new_flows_per_source_s, 1, rate_limit_max), "New flows of each source per second. The burst is one second's worth.", unlimited},
+		{"dataplane.admission.max_new_flows_per_second_per_source_group", setting::number(out.new_flows_per_group_s, 1, rate_limit_max), "New flows of each source group per second. The burst is one second's worth.", unlimited},
+	};
+	// clang-format on
 }
 
 std::vector<Address> configured_external_addresses(const DataplaneConfig &config)

@@ -224,6 +224,11 @@ std::vector<std::string> ConfigReader::keys() const
 	return names;
 }
 
+std::string ConfigReader::path_of(std::string_view key) const
+{
+	return node_->path_of(key);
+}
+
 bool ConfigReader::is_section(std::string_view key) const
 {
 	return is_mapping(node_->child(key));

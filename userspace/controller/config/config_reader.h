@@ -42,6 +42,7 @@ public:
 
 	// Returns the keys of a mapping whose keys the user chooses, in the order of the file.
 	[[nodiscard]] std::vector<std::string> keys() const;
+	[[nodiscard]] std::string path_of(std::string_view key) const;
 	[[nodiscard]] bool is_section(std::string_view key) const;
 	[[nodiscard]] bool has(std::string_view key) const;
 	[[nodiscard]] bool is_null(std::string_view key) const; // written without a value

@@ -1,53 +1,43 @@
-// Declares the section readers that several source files share. This header is private to the module.
+// Declares the tables and readers that several source files share. This header is private to the module.
 #pragma once
 
-#include "controller/config/section.h"
-
-#include <functional>
-#include <string>
-#include <vector>
+#include "controller/config/config_cluster_keys.h"
 
 namespace neuwerk::daemon {
 
-// A configuration, and which keys the file gave.
-struct ReadConfig {
-	Config config;
-	ConfigReader::Written written;
-};
-// As parse_config.
-[[nodiscard]] Result<ReadConfig> read_all(std::string_view yaml, const ClusterFlags &flags,
-					  ConfigSections sections);
+inline constexpr std::uint32_t flow_limit_max = 1'000'000'000;
 
-void read_dataplane(ConfigReader &dataplane, DataplaneConfig &out);
+// Holds the values that reach the Config only after other keys were read.
+struct ConfigDraft {
+	ClusterKeys cluster;
+	AdminConfig admin;
+	bool has_admin = false, is_records_key_set = false;
+	std::optional<bool> passes_requests;
+	std::uint32_t unused_number = 0; // for the keys that have no effect
+	std::string unused_text;
+	bool unused_flag = false;
+};
+
+[[nodiscard]] ConfigKeys dataplane_keys(Config &config);
+[[nodiscard]] ConfigKeys nat_keys(DataplaneConfig &out);
+[[nodiscard]] ConfigKeys admission_keys(nw_admission_limits &out);
+[[nodiscard]] ConfigKeys host_service_keys(DataplaneConfig &out);
+[[nodiscard]] ConfigKeys listener_keys(Config &config, ConfigDraft &draft);
+[[nodiscard]] ConfigKeys gossip_keys(Config &config, ConfigDraft &draft);
+[[nodiscard]] ConfigKeys idle_keys(Config &config, ConfigDraft &draft);
+
 void read_uplink_nat(ConfigReader &port, DataplaneConfig &out); // of the last port
 [[nodiscard]] std::string yaml_uplink_nat(const UplinkNat &uplink);
-void read_nat_and_admission(ConfigReader &dataplane, DataplaneConfig &out);
-void explain_nat_and_admission(ConfigPage &page, const DataplaneConfig &config);
-void read_host_services(ConfigReader &dataplane, DataplaneConfig &out); // after the ports and `ipv6`
-void add_host_service_warnings(Config &config);
-[[nodiscard]] Result<> read_side(const std::string &written, nw_side &out);
-
-// Reads http, metrics, api and storage, which set the listeners and their limits.
-void read_listeners(ConfigReader &top, Config &out);
-
-// Handles `cluster` and `integration`. Membership is decided after all other sections, because it depends on
-// the flags and the paths of `out`. An error names its key or flag.
-using SettleCluster = std::function<Result<>(Config &out)>;
-[[nodiscard]] SettleCluster read_cluster(ConfigReader &top, std::string &zone);
-
-// These read the keys and whole sections that are accepted but have no effect.
-void read_idle_bootstrap(ConfigReader &bootstrap);
+[[nodiscard]] KeyValue side_value(nw_side &out);
 void read_idle_dataplane(ConfigReader &dataplane, Config &config); // and two aliases of keys under `dns`
-void read_idle_integration(ConfigReader &integration);
-void read_idle_membership(ConfigReader &membership);
-void read_idle_sections(ConfigReader &top, Config &config); // and the one key of `runtime` that has an effect
-// Produces one warning for each such key in the file.
-[[nodiscard]] std::vector<std::string> idle_warnings(const ConfigReader::Written &written);
+void add_host_service_warnings(Config &config);
 
-// An absolute path without a trailing slash.
-[[nodiscard]] Result<std::string> parse_path(const std::string &written);
+// Membership is decided after all sections, because it depends on the flags and the paths. An error names its
+// key or flag.
+[[nodiscard]] Result<> settle_cluster(ClusterKeys keys, Config &config);
+[[nodiscard]] Result<> settle_records(bool is_key_set, Config &config); // after that
 
 // Fails when `written` cannot be the name of a network interface.
-[[nodiscard]] Result<> read_interface(const std::string &written, std::string &out);
+[[nodiscard]] Result<std::string> parse_interface(const std::string &written);
 
 } // namespace neuwerk::daemon

@@ -2,22 +2,21 @@
 #pragma once
 
 #include "controller/config/config.h"
-#include "controller/config/config_page.h"
-#include "controller/config/config_reader.h"
+#include "controller/config/config_key.h"
 
 namespace neuwerk::daemon {
 
 struct ConfigSection {
-	// Reads the keys into `config.of<T>()`. The built-in sections, except `cluster`, have been read.
-	void (*read)(ConfigReader &top, Config &config);
-	// Adds the effective values to the output of `config explain`.
-	void (*explain)(ConfigPage &page, const Config &config);
+	// Binds the keys to `config.of<T>()`. They are read after the built-in sections, but before `cluster`
+	// is settled.
+	ConfigKeys (*keys)(Config &config);
 	// Optional: checks the files that the keys refer to, for `config check`.
 	Result<> (*check)(const Config &config) = nullptr;
 };
 
-// Reads an absolute path without a trailing slash.
-void read_path(ConfigReader &section, std::string_view key, std::string &out);
+// Returns the keys of the core and of the sections with their defaults, for the manual and the schema.
+// They cannot be read.
+[[nodiscard]] ConfigKeys declared_keys(ConfigSections sections);
 
 [[nodiscard]] inline tl::unexpected<Error> refuse(std::string what)
 {

@@ -1,4 +1,4 @@
-// Reads and explains the section `blocks` of config.yaml.
+// Declares the section `blocks` of config.yaml.
 #include "features/blocklist/blocklist.h"
 
 #include "base/text.h"
@@ -12,16 +12,9 @@ namespace {
 constexpr std::size_t never_blocked_limit_count = 1024;
 constexpr std::uint8_t widest_exemption_bits = 4; // It allows 224.0.0.0/4, and warns of 2000::/3.
 
-void read_blocks(ConfigReader &top, Config &config)
+void warn_of_wide_exemptions(Config &config)
 {
-	auto &out = config.of<BlocklistConfig>();
-	top.section("blocks", [&](ConfigReader &blocks) {
-		blocks.scalars("never", never_blocked_limit_count, [&](const std::string &written) {
-			return parse_network(written).map(
-				[&](const Network &network) { out.never_blocked.push_back(network); });
-		});
-	});
-	for (const Network &network : out.never_blocked)
+	for (const Network &network : config.of<BlocklistConfig>().never_blocked)
 		if (network.length < widest_exemption_bits)
 			config.warnings.push_back(
 				text("blocks.never: ", format_network(network), " exempts ",
@@ -30,13 +23,18 @@ void read_blocks(ConfigReader &top, Config &config)
 				     " addresses, so `neuwerkctl block` has no effect on them"));
 }
 
-void explain_blocks(ConfigPage &page, const Config &config)
+ConfigKeys blocks_keys(Config &config)
 {
-	page.line("blocks.never", yaml_scalars(config.of<BlocklistConfig>().never_blocked, format_network));
+	const auto warn = [&config](ConfigReader &) { warn_of_wide_exemptions(config); };
+	// clang-format off
+	return {
+		{"blocks.never", setting::list(config.of<BlocklistConfig>().never_blocked, never_blocked_limit_count, "networks", parse_network, format_network).then(warn), "Networks that are exempt from [blocks](../secure/blocks.md). A network wider than /4 gets a warning."},
+	};
+	// clang-format on
 }
 
 } // namespace
 
-const ConfigSection Blocklist::config_section{read_blocks, explain_blocks};
+const ConfigSection Blocklist::config_section{blocks_keys};
 
 } // namespace neuwerk::daemon

@@ -22,7 +22,7 @@ constexpr Duration address_period = std::chrono::milliseconds(500);
 
 } // namespace
 
-const ConfigSection Dns::config_section{read_dns, explain_dns, [](const Config &config) {
+const ConfigSection Dns::config_section{dns_keys, [](const Config &config) {
 						return names::check_upstream_ca(config.of<DnsConfig>().proxy);
 					}};
 

@@ -1,4 +1,4 @@
-// Reads and validates the section `dns` of config.yaml.
+// Declares and validates the section `dns` of config.yaml.
 #include "features/dns/dns_config.h"
 
 #include "base/host_name.h"
@@ -49,48 +49,36 @@ Result<names::Upstream> parse_upstream(const std::string &written)
 	return name.map([&](const std::string &read) { return names::Upstream{upstream->endpoint, read}; });
 }
 
-template <typename Item, typename Parse>
-void read_items(ConfigReader &section, std::string_view key, std::size_t limit, std::vector<Item> &out,
-		const Parse &parse)
+std::string format_upstream(const names::Upstream &upstream)
 {
-	section.scalars(key, limit, [&](const std::string &written) {
-		return parse(written).map([&](const Item &item) { out.push_back(item); });
-	});
+	const std::string endpoint = format_endpoint(upstream.endpoint);
+	const bool is_named = upstream.tls_name != format_address(upstream.endpoint.address);
+	return upstream.tls_name.empty() ? endpoint
+					 : text("tls://", endpoint, is_named ? '#' + upstream.tls_name : "");
 }
 
-void read_close(ConfigReader &close, DnsConfig &out)
+std::string upstream_list(const names::Settings &proxy, names::UpstreamSet wanted)
 {
-	close.boolean("dns", out.resolvers.closes_dns);
-	close.boolean("dot", out.resolvers.closes_dot);
-	bool closes_doh = false;
-	close.boolean("doh", closes_doh);
-	if (closes_doh) {
-		out.proxy.closed_names.assign(std::begin(doh_names), std::end(doh_names));
-		for (const char *network : doh_networks)
-			out.resolvers.closed_doh.push_back(parse_network(network).value());
-	}
-	read_items(close, "doh_names", list_limit_count, out.proxy.closed_names, parse_host_name);
-	read_items(close, "doh_networks", list_limit_count, out.resolvers.closed_doh, parse_network);
-	close.boolean("ech", out.proxy.strips_ech);
+	std::vector<names::Upstream> upstreams;
+	for (std::size_t index = 0; index < proxy.upstreams.size(); index++)
+		if (wanted >> index & 1)
+			upstreams.push_back(proxy.upstreams[index]);
+	return yaml_scalars(upstreams, format_upstream);
 }
 
-void read_proxy(ConfigReader &dns, names::Settings &out)
+std::string domain_list(const names::Settings &proxy)
 {
-	read_items(dns, "upstreams", names::upstream_limit_count, out.upstreams, parse_upstream);
-	dns.number("upstream_timeout_ms", out.upstream_timeout_ms, 1, 30'000);
-	read_path(dns, "upstream_ca", out.upstream_ca);
-	dns.boolean("randomize_case", out.randomizes_case);
-	dns.scalar("deny_answer", [&](const std::string &written) -> Result<> {
-		const auto *found = std::ranges::find(names::deny_answer_names, written);
-		out.deny_answer =
-			static_cast<names::DenyAnswer>(found - std::begin(names::deny_answer_names));
-		return found != std::end(names::deny_answer_names)
-			       ? Result<>()
-			       : refuse(text('\'', written, "' is not nxdomain, refused or nodata"));
-	});
-	dns.number("client_queries_per_second", out.client_queries_per_second, 0, 1'000'000);
-	dns.number("cache_mib", out.cache_mib, 0, 4096);
-	dns.number("serve_stale_secs", out.serve_stale_s, 0, day_s);
+	std::string items;
+	for (const names::Domain &domain : proxy.domains)
+		items += text(items.empty() ? "" : ", ", "{names: ", yaml_scalars(domain.names),
+			      ", upstreams: ", upstream_list(proxy, domain.upstreams),
+			      ", allow_private_answers: ", yaml_boolean(domain.allows_private_answers), '}');
+	return text('[', items, ']');
+}
+
+KeyValue upstreams_value(std::vector<names::Upstream> &out)
+{
+	return setting::list(out, names::upstream_limit_count, "upstreams", parse_upstream, format_upstream);
 }
 
 // A domain includes its subdomains, so ".corp.example" and "*.corp.example" mean the same.
@@ -99,14 +87,23 @@ Result<std::string> parse_domain(const std::string &written)
 	return hosts::parse_name(written.substr(written.starts_with("*.") ? 2 : written.starts_with('.')));
 }
 
+ConfigKeys domain_keys(names::Domain &domain, std::vector<names::Upstream> &upstreams)
+{
+	// clang-format off
+	return {
+		{"dns.domains[].names", setting::list(domain.names, domain_limit_count, "domains", parse_domain), "A name includes its subdomains, and the longest name wins.", {.fallback = "required"}},
+		{"dns.domains[].upstreams", upstreams_value(upstreams), "Resolvers for these names, written as in `dns.upstreams`.", {.fallback = "`dns.upstreams`"}},
+		{"dns.domains[].allow_private_answers", setting::flag(domain.allows_private_answers), "Allows private addresses in the answers for these names.", {.fallback = "`dns.allow_private_answers`"}},
+	};
+	// clang-format on
+}
+
 void read_domain(ConfigReader &section, DnsConfig &out)
 {
 	names::Domain domain{.allows_private_answers = out.allows_private_answers};
-	read_items(section, "names", domain_limit_count, domain.names, parse_domain);
 	std::vector<names::Upstream> &all = out.proxy.upstreams;
 	const std::size_t first = all.size();
-	read_items(section, "upstreams", names::upstream_limit_count, all, parse_upstream);
-	section.boolean("allow_private_answers", domain.allows_private_answers);
+	read_keys(section, domain_keys(domain, all), "dns.domains[].");
 	if (domain.names.empty())
 		section.refuse("names", "missing: list at least one domain");
 	for (const names::Domain &earlier : out.proxy.domains)
@@ -121,71 +118,122 @@ void read_domain(ConfigReader &section, DnsConfig &out)
 	out.proxy.domains.push_back(std::move(domain));
 }
 
-void read_fabric(ConfigReader &dns, Config &config)
+Result<std::string> parse_fabric_name(const Config &config, const std::string &written)
 {
-	const std::vector<FabricConfig> &fabrics = config.gossip.fabrics;
-	config.of<DnsConfig>().fabric = fabrics.empty() ? "" : fabrics.front().name;
-	dns.scalar("fabric", [&](const std::string &written) -> Result<> {
-		config.of<DnsConfig>().fabric = written == "none" ? "" : written;
-		return written == "none" || std::ranges::count(fabrics, written, &FabricConfig::name) != 0
-			       ? Result<>()
-			       : refuse(text("this node is in no fabric named '", written,
-					     "': use a configured fabric, or none"));
-	});
+	if (written != "none" && std::ranges::count(config.gossip.fabrics, written, &FabricConfig::name) == 0)
+		return refuse(text("this node is in no fabric named '", written,
+				   "': use a configured fabric, or none"));
+	return written == "none" ? "" : written;
 }
 
-} // namespace
+void check_dns(ConfigReader &dns, Config &config)
+{
+	const auto &out = config.of<DnsConfig>();
+	if (out.sweep_period_s >= out.idle_s)
+		dns.refuse("grant_sweep_secs",
+			   text(out.sweep_period_s, " is not below grant_idle_secs, ", out.idle_s,
+				": a grant could expire between two sweeps of its flows"));
+	if (out.proxy.upstreams.size() <= names::all_upstreams_limit_count &&
+	    out.proxy.default_upstreams() == 0 &&
+	    (dns.has("close") || !out.bind.empty() || out.resolvers.redirects_dns ||
+	     !out.site_resolvers.empty() || !out.proxy.domains.empty()))
+		dns.refuse("upstreams", "missing: the DNS proxy needs at least one upstream");
+	if (out.proxy.upstreams.empty() && !out.targets.empty())
+		config.warnings.emplace_back(
+			"dns.target_ips has no effect: without dns.upstreams there is no DNS proxy");
+	for (const names::Upstream &upstream : out.proxy.upstreams) {
+		config.dns_upstreams.push_back(upstream.endpoint.address);
+		if (std::ranges::count(out.bind, upstream.endpoint) != 0)
+			dns.refuse("upstreams",
+				   format_endpoint(upstream.endpoint) +
+					   " is in dns.bind: the proxy would forward queries to itself");
+	}
+}
 
+// Some defaults come from other sections.
 void read_dns(ConfigReader &top, Config &config)
 {
-	DnsConfig &out = config.of<DnsConfig>();
+	auto &out = config.of<DnsConfig>();
 	if (config.grant_sweep_alias_s != 0)
 		out.sweep_period_s = config.grant_sweep_alias_s;
 	if (config.grant_idle_alias_s != 0) {
 		out.idle_s = config.grant_idle_alias_s;
 		out.sweep_period_s = std::min(out.sweep_period_s, out.idle_s / 2);
 	}
+	out.fabric = config.gossip.fabrics.empty() ? "" : config.gossip.fabrics.front().name;
 	top.section("dns", [&](ConfigReader &dns) {
-		read_proxy(dns, out.proxy);
-		read_items(dns, "bind", address_limit_count, out.bind,
-			   [](const std::string &written) { return parse_server(written, DnsConfig::port); });
-		read_items(dns, "target_ips", address_limit_count, out.targets, parse_ipv4);
-		dns.number("grant_idle_secs", out.idle_s, 1, day_s);
-		dns.number("grant_sweep_secs", out.sweep_period_s, 1, 3600);
-		dns.boolean("allow_private_answers", out.allows_private_answers);
-		read_items(dns, "protected_networks", list_limit_count, out.protected_networks,
-			   parse_network);
-		dns.number("grant_refresh_secs", out.refresh_s, 0, 365 * day_s);
-		dns.boolean("redirect", out.resolvers.redirects_dns);
-		read_items(dns, "site_resolvers", list_limit_count, out.site_resolvers, parse_network);
-		const bool has_default_upstream = !out.proxy.upstreams.empty();
-		dns.sections("domains", domain_limit_count,
-			     [&](ConfigReader &domain) { read_domain(domain, out); });
-		dns.boolean("check_server_names", out.resolvers.checks_server_names);
-		dns.section("close", [&](ConfigReader &close) { read_close(close, out); });
-		read_fabric(dns, config);
-		if (out.sweep_period_s >= out.idle_s)
-			dns.refuse("grant_sweep_secs",
-				   text(out.sweep_period_s, " is not below grant_idle_secs, ", out.idle_s,
-					": a grant could expire between two sweeps of its flows"));
-		if (!has_default_upstream &&
-		    (dns.has("close") || !out.bind.empty() || out.resolvers.redirects_dns ||
-		     !out.site_resolvers.empty() || !out.proxy.domains.empty()))
-			dns.refuse("upstreams", "missing: the DNS proxy needs at least one upstream");
-		if (out.proxy.upstreams.empty() && !out.targets.empty())
-			config.warnings.emplace_back(
-				"dns.target_ips has no effect: without dns.upstreams there is no DNS proxy");
-		for (const names::Upstream &upstream : out.proxy.upstreams)
-			if (std::ranges::count(out.bind, upstream.endpoint) != 0)
-				dns.refuse(
-					"upstreams",
-					format_endpoint(upstream.endpoint) +
-						" is in dns.bind: the proxy would forward queries to itself");
+		read_keys(dns, dns_keys(config), "dns.");
+		check_dns(dns, config);
 	});
 	if (out.proxy.upstreams.empty())
 		out.fabric.clear();
-	for (const names::Upstream &upstream : out.proxy.upstreams)
-		config.dns_upstreams.push_back(upstream.endpoint.address);
+}
+
+ConfigKeys close_keys(DnsConfig &out)
+{
+	const auto read_doh = [&out](ConfigReader &close, auto name) {
+		if (bool closes = false; !close.boolean(name, closes) || !closes)
+			return;
+		out.proxy.closed_names.assign(std::begin(doh_names), std::end(doh_names));
+		for (const char *network : doh_networks)
+			out.resolvers.closed_doh.push_back(parse_network(network).value());
+	};
+	// clang-format off
+	return {
+		{"dns.close.dns", setting::flag(out.resolvers.closes_dns), "Drops traffic to other resolvers on port 53, even if the policy allows it."},
+		{"dns.close.dot", setting::flag(out.resolvers.closes_dot), "Drops traffic to other resolvers on port 853 (DNS over TLS), even if the policy allows it."},
+		{"dns.close.doh", setting::flag().read_by(read_doh), "Denies the names of the DNS over HTTPS (DoH) resolvers that Chromium and Firefox offer, and Firefox's canary domain. It also drops port 443 to the addresses that Chromium lists for them. `neuwerkctl config explain` prints the list.", {.fallback = "`false`"}},
+		{"dns.close.doh_names", setting::list(out.proxy.closed_names, list_limit_count, "names", parse_host_name), "Names of additional DoH resolvers to block. A name includes its subdomains.", {.aliases = {"dns.close.doh"}}},
+		{"dns.close.doh_networks", setting::list(out.resolvers.closed_doh, list_limit_count, "networks", parse_network, format_network), "Networks of additional DoH resolvers to block.", {.aliases = {"dns.close.doh"}}},
+		{"dns.close.ech", setting::flag(out.proxy.strips_ech), "Removes `ech=` (Encrypted Client Hello) from HTTPS records, so that clients send the server name in clear text. The proxy always does this if the policy has `hosts` or a strict rule, and `check_server_names` is enabled."},
+	};
+	// clang-format on
+}
+
+} // namespace
+
+ConfigKeys dns_keys(Config &config)
+{
+	static names::Domain default_domain;
+	auto &out = config.of<DnsConfig>();
+	names::Settings &proxy = out.proxy;
+	const bool is_off = proxy.upstreams.empty();
+	const auto parse_bind = [](const std::string &written) {
+		return parse_server(written, DnsConfig::port);
+	};
+	const auto add_domain = [&out](ConfigReader &domain) { read_domain(domain, out); };
+	const auto deny_answer = [](names::DenyAnswer answer) {
+		return std::pair(std::string(names::deny_answer_names[static_cast<int>(answer)]), answer);
+	};
+	using enum names::DenyAnswer;
+	// clang-format off
+	return join_keys({{
+		{"dns", setting::mapping().read_by([&config](ConfigReader &top, auto) { read_dns(top, config); }), ""},
+		{"dns.upstreams", upstreams_value(proxy.upstreams).shows(upstream_list(proxy, proxy.default_upstreams())), "Upstream resolvers, in order of preference. An entry is `ADDRESS`, `ADDRESS:PORT`, or `tls://ADDRESS:PORT#NAME` for DNS over TLS (default port 853). Without `#NAME`, the certificate must contain the address.", {.otherwise = "no DNS proxy"}},
+	}, hidden_if(is_off, {
+		{"dns.upstream_timeout_ms", setting::number(proxy.upstream_timeout_ms, 1, 30'000), "Timeout for each upstream."},
+		{"dns.upstream_ca", setting::path(proxy.upstream_ca), "PEM file with the CA certificates for DNS over TLS.", {.fallback = "the system trust store", .otherwise = "the system's"}},
+		{"dns.randomize_case", setting::flag(proxy.randomizes_case), "Randomises the letter case of upstream queries, which makes spoofing harder. An upstream that changes the case three times in a row is served without this check."},
+		{"dns.deny_answer", setting::choice(proxy.deny_answer, {deny_answer(nxdomain), deny_answer(refused), deny_answer(nodata)}), "Response to a denied query."},
+		{"dns.client_queries_per_second", setting::number(proxy.client_queries_per_second, 0, 1'000'000), "Rate limit for each client, with a burst of twice this value. 0 disables the limit."},
+		{"dns.cache_mib", setting::number(proxy.cache_mib, 0, 4096), "Cache size in MiB. 0 disables the cache."},
+		{"dns.serve_stale_secs", setting::number(proxy.serve_stale_s, 0, day_s), "How long after its TTL a cached answer is served while the upstreams fail."},
+		{"dns.bind", setting::list(out.bind, address_limit_count, "addresses", parse_bind, format_endpoint), "Listen addresses, each with an optional port. The default includes IPv6 addresses if `dataplane.ipv6` is on.", {.fallback = "port 53 on the addresses of the inside ports and the management interface", .otherwise = "inside ports and management interface", .after = "dns.randomize_case"}},
+		{"dns.target_ips", setting::list(out.targets, address_limit_count, "IPv4 addresses", parse_ipv4, format_address), "Port 53 of these addresses is reachable under any policy. The proxy listens on those that belong to this host. Queries to the others are forwarded unfiltered and open no addresses, unless `dns.redirect` is on.", {.after = "dns.bind"}},
+		{"dns.grant_idle_secs", setting::number(out.idle_s, 1, day_s), "How long an address stays open after its TTL, and after its last flow.", {.aliases = {"dataplane.dns_allowlist_idle_secs"}}},
+		{"dns.grant_sweep_secs", setting::number(out.sweep_period_s, 1, 3600), "Interval at which expired grants are removed. It must be less than `grant_idle_secs`.", {.aliases = {"dataplane.dns_allowlist_gc_interval_secs"}}},
+		{"dns.allow_private_answers", setting::flag(out.allows_private_answers), "Allows answers with loopback addresses, link-local addresses and addresses in `policy.internal_cidr`. Prefer to set it for [one domain](../policy/dns.md#internal-domains).", {.after = "dns.site_resolvers"}},
+		{"dns.protected_networks", setting::list(out.protected_networks, list_limit_count, "networks", parse_network, format_network), "Additional networks whose addresses are removed from answers. RFC 1918 networks outside `policy.internal_cidr` are protected only if you list them here.", {.after = "dns.allow_private_answers"}},
+		{"dns.grant_refresh_secs", setting::number(out.refresh_s, 0, 365 * day_s), "How long after its last use a grant is [refreshed](../policy/dns.md#what-an-answer-opens). 0 disables all refreshing."},
+		{"dns.redirect", setting::flag(out.resolvers.redirects_dns), "[Redirects](../policy/dns.md#clients-that-use-another-resolver) queries for other resolvers to the proxy."},
+		{"dns.site_resolvers", setting::list(out.site_resolvers, list_limit_count, "networks", parse_network, format_network), "Addresses or networks of [resolvers that ask for other clients](../policy/dns.md#clients-that-use-another-resolver)."},
+		{"dns.domains", setting::entries(domain_limit_count, add_domain).shows(domain_list(proxy)), "[Internal domains](../policy/dns.md#internal-domains), which can have their own upstreams.", {.after = "dns.grant_refresh_secs"}},
+	}), domain_keys(default_domain, proxy.upstreams), hidden_if(is_off, {
+		{"dns.check_server_names", setting::flag(out.resolvers.checks_server_names), "Enables the [TLS server name check](../policy/dns.md#server-names)."},
+	}), hidden_if(is_off, close_keys(out)), hidden_if(is_off, {
+		{"dns.fabric", setting::parsed(out.fabric, "name or `none`", std::bind_front(parse_fabric_name, std::cref(config))).shows(out.fabric.empty() ? "none" : yaml_scalar(out.fabric)), "Fabric over which nodes share grants. `none` disables sharing.", {.fallback = "the first [fabric](#fabrics)", .after = "dns.check_server_names"}},
+	})});
+	// clang-format on
 }
 
 } // namespace neuwerk::daemon

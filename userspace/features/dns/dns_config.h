@@ -8,9 +8,8 @@
 
 namespace neuwerk::daemon {
 
-class ConfigPage;
-class ConfigReader;
 struct Config;
+struct ConfigKey;
 
 struct DnsConfig {
 	static constexpr std::uint16_t port = 53;
@@ -26,7 +25,6 @@ struct DnsConfig {
 	std::string fabric; // empty: grants are not shared
 };
 
-void read_dns(ConfigReader &top, Config &config);
-void explain_dns(ConfigPage &page, const Config &config);
+[[nodiscard]] std::vector<ConfigKey> dns_keys(Config &config);
 
 } // namespace neuwerk::daemon

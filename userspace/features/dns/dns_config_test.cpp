@@ -9,7 +9,7 @@ namespace neuwerk::daemon {
 
 namespace {
 
-constexpr ConfigSection section{read_dns, explain_dns};
+constexpr ConfigSection section{dns_keys};
 constexpr std::array sections{&section};
 
 std::string with_dns(const std::string &keys)

@@ -14,29 +14,25 @@ namespace {
 
 constexpr std::uint32_t timeout_limit_s = 3600;
 
-void read_feeds(ConfigReader &top, Config &config)
+Result<std::string> parse_proxy_url(const std::string &written)
 {
-	auto &out = config.of<FeedsConfig>();
-	top.section("feeds", [&](ConfigReader &section) {
-		section.scalar("proxy", [&](const std::string &written) -> Result<> {
-			const auto url = api::parse_url(written);
-			if (!url || url->host.empty() || (url->scheme != "http" && url->scheme != "https"))
-				return refuse("expected a URL such as http://proxy.example.com:3128");
-			out.proxy = written;
-			return {};
-		});
-		read_path(section, "ca_file", out.ca_file);
-		section.number("timeout_secs", out.timeout_s, 1, timeout_limit_s);
-	});
+	const auto url = api::parse_url(written);
+	if (!url || url->host.empty() || (url->scheme != "http" && url->scheme != "https"))
+		return refuse("expected a URL such as http://proxy.example.com:3128");
+	return written;
 }
 
-void explain_feeds(ConfigPage &page, const Config &config)
+ConfigKeys feeds_keys(Config &config)
 {
-	const auto &values = config.of<FeedsConfig>();
-	page.line("feeds.proxy",
-		  yaml_or_null(values.proxy.empty() ? "" : feeds::Definition{{}, values.proxy}.source()));
-	page.line("feeds.ca_file", yaml_or_null(values.ca_file));
-	page.line("feeds.timeout_secs", text(values.timeout_s));
+	auto &out = config.of<FeedsConfig>();
+	const std::string proxy = out.proxy.empty() ? "" : feeds::Definition{{}, out.proxy}.source();
+	// clang-format off
+	return {
+		{"feeds.proxy", setting::parsed(out.proxy, "URL", parse_proxy_url).shows(yaml_or_null(proxy)), "An HTTP proxy for downloads, such as `http://proxy.example.com:3128`.", {.fallback = "the variables `https_proxy`, `http_proxy` and `no_proxy`"}},
+		{"feeds.ca_file", setting::path(out.ca_file), "PEM file with CA certificates to trust in addition to the system's."},
+		{"feeds.timeout_secs", setting::number(out.timeout_s, 1, timeout_limit_s), "Time limit for one download with all its pages."},
+	};
+	// clang-format on
 }
 
 Result<> check_feeds(const Config &config)
@@ -48,7 +44,7 @@ Result<> check_feeds(const Config &config)
 
 } // namespace
 
-const ConfigSection Feeds::config_section{read_feeds, explain_feeds, check_feeds};
+const ConfigSection Feeds::config_section{feeds_keys, check_feeds};
 
 Result<> Feeds::start(Phase phase)
 {

@@ -27,26 +27,21 @@ struct HistoryConfig {
 	std::uint32_t max_age_days = 30, max_size_mib = 512, client_records_per_minute = 600;
 };
 
-void read_history(ConfigReader &top, Config &config)
+ConfigKeys history_keys(Config &config)
 {
-	top.section("history", [&own = config.of<HistoryConfig>()](ConfigReader &section) {
-		if (bool is_enabled = false;
-		    section.boolean("enabled", is_enabled) && !section.is_null("enabled"))
+	auto &own = config.of<HistoryConfig>();
+	const auto read_enabled = [&own](ConfigReader &section, auto name) {
+		if (bool is_enabled = false; section.boolean(name, is_enabled))
 			own.is_enabled = is_enabled;
-		section.number("max_age_days", own.max_age_days, 1, 3650);
-		section.number("max_size_mib", own.max_size_mib, 16, 1 << 20);
-		section.number("client_records_per_minute", own.client_records_per_minute, 10, 30'000);
-	});
-}
-
-void explain_history(ConfigPage &page, const Config &config)
-{
-	const auto &own = config.of<HistoryConfig>();
-	page.line("history.enabled", own.is_enabled ? yaml_boolean(*own.is_enabled) : "null", {},
-		  "on for a new installation");
-	page.line("history.max_age_days", text(own.max_age_days));
-	page.line("history.max_size_mib", text(own.max_size_mib));
-	page.line("history.client_records_per_minute", text(own.client_records_per_minute));
+	};
+	// clang-format off
+	return {
+		{"history.enabled", setting::flag().read_by(read_enabled).shows(own.is_enabled ? yaml_boolean(*own.is_enabled) : "null"), "An upgrade leaves the history off until you set this key, so that it does not start to store personal data.", {.otherwise = "on for a new installation"}},
+		{"history.max_age_days", setting::number(own.max_age_days, 1, 3650), "Age at which records are deleted."},
+		{"history.max_size_mib", setting::number(own.max_size_mib, 16, 1 << 20), "Size of `history.db` with its WAL. The default holds about 4 million records."},
+		{"history.client_records_per_minute", setting::number(own.client_records_per_minute, 10, 30'000), "Records of one client for each kind, verdict and direction. Raise it if a router or resolver hides many clients."},
+	};
+	// clang-format on
 }
 
 // An upgrade must not start to store personal data. Every node that has run before has audit.db.
@@ -61,7 +56,7 @@ bool is_history_on(const Config &config)
 
 } // namespace
 
-const ConfigSection History::config_section{read_history, explain_history};
+const ConfigSection History::config_section{history_keys};
 
 History::History(Context &context, PolicyComponent &policy, DistributionNode &distribution, Dns &dns,
 		 Status &status)

@@ -5,7 +5,6 @@
 #include "base/printable.h"
 #include "base/timestamps.h"
 #include "controller/component/metrics_page.h"
-#include "controller/config/section.h"
 #include "store/records/records.h"
 
 #include <boost/json.hpp>
@@ -28,13 +27,6 @@ constexpr std::string_view status_schema = R"({"type": "array", "items": {"type"
 // clang-format on
 
 } // namespace
-
-// The key is read together with the other keys of `runtime`.
-const ConfigSection Kubernetes::config_section{[](ConfigReader &, Config &) {},
-					       [](ConfigPage &page, const Config &config) {
-						       page.line("runtime.kubernetes.stale_grace_secs",
-								 text(config.kubernetes_grace_s));
-					       }};
 
 Kubernetes::Kubernetes(Context &context, ClusterNode &cluster, NamedSets &sets)
     : context_(context), cluster_(cluster), sets_(sets)

@@ -10,12 +10,9 @@
 
 namespace neuwerk::daemon {
 
-struct ConfigSection;
-
 class Kubernetes final : public Component {
 public:
 	using Dependencies = Needs<ClusterNode, NamedSets>;
-	static const ConfigSection config_section;
 	static constexpr Duration tick_period = std::chrono::milliseconds(200);
 	// A policy with a new scope waits this long for its members, so that their connections continue.
 	static constexpr Duration first_list_timeout = std::chrono::seconds(3);

@@ -107,7 +107,7 @@ void log_node_change(logs::Router &router, logs::JsonLine line)
 
 } // namespace
 
-const ConfigSection Logs::config_section{read_logs, explain_logs, check_logs};
+const ConfigSection Logs::config_section{logs_keys, check_logs};
 
 Logs::Logs(Context &context, PolicyComponent &policy, Dns &dns)
     : context_(context), policy_(policy),

@@ -1,4 +1,4 @@
-// Validates and explains the outputs. Each type of output accepts only its own keys.
+// Declares the section log_export. Each type of output accepts only its own keys.
 #include "features/logs/logs_config.h"
 
 #include "base/host_name.h"
@@ -21,6 +21,8 @@ constexpr std::size_t output_name_limit_bytes = 63;
 constexpr std::uint32_t queue_limit_mib = 1024, rotate_limit_mib = 65'536, keep_limit_count = 100,
 			interval_limit_s = 86'400;
 constexpr std::uint16_t syslog_port = 514, syslog_tls_port = 6514, ipfix_port = 4739;
+constexpr const char *journal_path = "/run/systemd/journal/socket",
+		     *file_path = "/var/log/neuwerk/events.jsonl";
 // By number (RFC 5424 §6.2.1). The empty ones belong to other programs.
 constexpr std::array<std::string_view, 24> facility_names{
 	"",       "user",   "",         "daemon", "auth",   "",       "",       "",
@@ -41,21 +43,25 @@ Result<std::size_t> index_among(Choices choices, const std::string &written)
 }
 
 template <typename Value>
-bool read_one_of(ConfigReader &section, std::string_view key, Choices choices, Value &out)
+KeyValue one_of(Choices choices, Value &out)
 {
-	return section.scalar(key, [&](const std::string &written) {
+	std::vector<std::string> names(choices.begin(), choices.end());
+	std::erase(names, "");
+	const auto read = [choices, &out](const std::string &written) {
 		return index_among(choices, written).map([&](std::size_t index) {
 			out = static_cast<Value>(index);
 		});
-	});
+	};
+	return setting::choice(names).parsed_by(read).shows(
+		std::string(choices[static_cast<std::size_t>(out)]));
 }
 
-void read_host(ConfigReader &section, std::string_view key, std::string &out)
+KeyValue host_value(std::string &out)
 {
-	section.scalar(key, [&](const std::string &written) {
-		return (parse_address(written) ? Result<std::string>(written) : parse_host_name(written))
-			.map([&](const std::string &host) { out = host; });
-	});
+	const auto parse = [](const std::string &written) {
+		return parse_address(written) ? written : parse_host_name(written);
+	};
+	return setting::parsed(out, "name or address", parse).shows(yaml_or_null(out));
 }
 
 void read_topics(ConfigReader &section, OutputSettings &out)
@@ -78,74 +84,97 @@ void read_topics(ConfigReader &section, OutputSettings &out)
 		section.refuse("records", "must not be empty");
 }
 
-void read_collector(ConfigReader &section, std::uint16_t default_port, NodeEndpoint &out)
+void read_collector(ConfigReader &section, OutputSettings &out)
 {
+	const std::uint16_t default_port = out.type == OutputType::ipfix     ? ipfix_port
+					   : out.transport == Transport::tls ? syslog_tls_port
+									     : syslog_port;
 	const bool is_written = section.scalar("address", [&](const std::string &written) -> Result<> {
 		const bool lacks_port = parse_address(written) || written.find(':') == std::string::npos;
 		const auto endpoint =
 			parse_node_endpoint(lacks_port ? with_port(written, default_port) : written);
 		if (!endpoint || endpoint->port == 0)
 			return refuse(text('\'', written, "' is not HOST, HOST:PORT or [IPV6]:PORT"));
-		out = *endpoint;
+		out.address = *endpoint;
 		return {};
 	});
 	if (!is_written)
 		section.refuse("", "address is required");
+	if (out.type == OutputType::syslog)
+		out.tls.server_name = out.address.host;
 }
 
-void read_syslog(ConfigReader &section, OutputSettings &out)
+// The defaults of `name` and `path` depend on the type.
+void apply_type(ConfigReader &section, OutputSettings &out)
 {
-	read_one_of(section, "transport", logs::transport_names, out.transport);
-	read_collector(section, out.transport == Transport::tls ? syslog_tls_port : syslog_port, out.address);
-	if (read_one_of(section, "framing", logs::framing_names, out.framing) &&
-	    out.transport == Transport::udp)
-		section.refuse("framing", "needs transport: tcp or tls");
-	read_one_of(section, "facility", facility_names, out.facility);
-	out.tls.server_name = out.address.host;
-	read_host(section, "server_name", out.tls.server_name);
-	read_path(section, "ca_path", out.tls.ca_path);
-	read_path(section, "cert_path", out.tls.cert_path);
-	read_path(section, "key_path", out.tls.key_path);
+	if (!section.has("type"))
+		section.refuse("", "type is required: journal, file, syslog or ipfix");
+	out.name = logs::type_names.at(static_cast<std::size_t>(out.type));
+	if (out.type == OutputType::journal || out.type == OutputType::file)
+		out.path = out.type == OutputType::file ? file_path : journal_path;
+}
+
+ConfigKeys output_keys(OutputSettings &out)
+{
+	using enum OutputType;
+	const auto of = [&out](OutputType one, OutputType other, std::string fallback = {}) {
+		return KeyOptions{.fallback = std::move(fallback), .when = [&out, one, other] {
+					  return out.type == one || out.type == other;
+				  }};
+	};
+	const auto with_output = [&out](auto step) {
+		return [&out, step](ConfigReader &section, auto...) { step(section, out); };
+	};
+	const auto check_name = [&out](ConfigReader &section) {
+		if (out.name.size() > output_name_limit_bytes || parse_host_name(out.name) != out.name)
+			section.refuse("name", "use at most 63 lower-case letters, digits, '-' and '_'");
+	};
+	const auto check_framing = [&out](ConfigReader &section) {
+		if (section.has("framing") && out.transport == Transport::udp)
+			section.refuse("framing", "needs transport: tcp or tls");
+	};
+	// clang-format off
+	return {
+		{"log_export.outputs[].type", one_of(logs::type_names, out.type).then(with_output(apply_type)), "The type decides which other keys the output accepts.", {.fallback = "required"}},
+		{"log_export.outputs[].name", setting::string(out.name, "name").then(check_name), "Unique name in metrics and messages.", {.fallback = "the type"}},
+		{"log_export.outputs[].records", setting::choice({logs::topic_names.begin(), logs::topic_names.end()}).list(logs::topic_names.size()).read_by(with_output(read_topics)), "The [records](logs.md) to send. An `ipfix` output takes `flows`, `nat` or both. The other types take all but `nat`.", {.fallback = "`[denials, admin]`, or `[flows, nat]` for `ipfix`"}},
+		{"log_export.outputs[].queue_mib", setting::number(out.queue_mib, 1, queue_limit_mib), "Size of the queue. One MiB holds about 2,000 JSON records."},
+		{"log_export.outputs[].path", setting::path(out.path), "For `journal`: the socket of journald. For `file`: a regular file in an existing local directory. A new file has mode 0640.", of(journal, file, text('`', journal_path, "` or `", file_path, '`'))},
+		{"log_export.outputs[].rotate_mib", setting::number(out.rotate_mib, 0, rotate_limit_mib), "For `file`: size at which the file becomes `PATH.1`. 0 turns rotation off.", of(file, file)},
+		{"log_export.outputs[].keep", setting::number(out.keep_count, 1, keep_limit_count), "For `file`: number of rotated files.", of(file, file)},
+		{"log_export.outputs[].transport", one_of(logs::transport_names, out.transport), "For `syslog`: the transport protocol.", of(syslog, syslog)},
+		{"log_export.outputs[].address", setting::string("`HOST`, `HOST:PORT` or `\"[IPV6]:PORT\"`").read_by(with_output(read_collector)), "For `syslog` and `ipfix`: the collector. The default port is 514, 6514 for TLS, and 4739 for IPFIX.", of(syslog, ipfix, "required for these types")},
+		{"log_export.outputs[].framing", one_of(logs::framing_names, out.framing).then(check_framing), "For `syslog`: with `newline`, TCP and TLS send one message on each line (RFC 6587).", of(syslog, syslog)},
+		{"log_export.outputs[].facility", one_of(facility_names, out.facility), "For `syslog`: the facility of the messages.", of(syslog, syslog)},
+		{"log_export.outputs[].server_name", host_value(out.tls.server_name), "For `syslog` over TLS: the name or IP address that the server's certificate must have.", of(syslog, syslog, "the host in `address`")},
+		{"log_export.outputs[].ca_path", setting::path(out.tls.ca_path), "For `syslog` over TLS: PEM certificates that verify the server. Verification cannot be turned off.", of(syslog, syslog, "the system's CAs")},
+		{"log_export.outputs[].cert_path", setting::path(out.tls.cert_path), "For `syslog` over TLS: a client certificate in PEM. Each new connection reads it and its key again.", of(syslog, syslog)},
+		{"log_export.outputs[].key_path", setting::path(out.tls.key_path), "For `syslog` over TLS: the unencrypted key of that certificate in PEM.", of(syslog, syslog)},
+		{"log_export.outputs[].template_interval_s", setting::number(out.template_interval_s, 1, interval_limit_s), "For `ipfix`: seconds after which the next message repeats the templates.", of(ipfix, ipfix)},
+		{"log_export.outputs[].domain_id", setting::number(out.domain_id, 0, UINT32_MAX), "For `ipfix`: the observation domain.", of(ipfix, ipfix)},
+	};
+	// clang-format on
+}
+
+void add_output(ConfigReader &section, std::vector<OutputSettings> &outputs)
+{
+	OutputSettings out;
+	read_keys(section, output_keys(out), "log_export.outputs[].");
+	if (out.type == OutputType::journal && out.path.size() >= sizeof(sockaddr_un::sun_path))
+		section.refuse("path", "is too long for a Unix socket");
 	for (const char *key : {"server_name", "ca_path", "cert_path", "key_path"})
-		if (out.transport != Transport::tls && section.has(key))
+		if (out.type == OutputType::syslog && out.transport != Transport::tls && section.has(key))
 			section.refuse(key, "needs transport: tls");
 	if (out.tls.cert_path.empty() != out.tls.key_path.empty())
 		section.refuse("", "a client certificate needs both cert_path and key_path");
-}
-
-OutputSettings read_output(ConfigReader &section)
-{
-	OutputSettings out;
-	if (!read_one_of(section, "type", logs::type_names, out.type))
-		section.refuse("", "type is required: journal, file, syslog or ipfix");
-	out.name = logs::type_names.at(static_cast<std::size_t>(out.type));
-	section.string("name", out.name);
-	if (out.name.size() > output_name_limit_bytes || parse_host_name(out.name) != out.name)
-		section.refuse("name", "use at most 63 lower-case letters, digits, '-' and '_'");
-	read_topics(section, out);
-	section.number("queue_mib", out.queue_mib, 1, queue_limit_mib);
-	switch (out.type) {
-	case OutputType::journal:
-		out.path = "/run/systemd/journal/socket";
-		read_path(section, "path", out.path);
-		if (out.path.size() >= sizeof(sockaddr_un::sun_path))
-			section.refuse("path", "is too long for a Unix socket");
-		break;
-	case OutputType::file:
-		out.path = "/var/log/neuwerk/events.jsonl";
-		read_path(section, "path", out.path);
-		section.number("rotate_mib", out.rotate_mib, 0, rotate_limit_mib);
-		section.number("keep", out.keep_count, 1, keep_limit_count);
-		break;
-	case OutputType::syslog:
-		read_syslog(section, out);
-		break;
-	case OutputType::ipfix:
-		read_collector(section, ipfix_port, out.address);
-		section.number("template_interval_s", out.template_interval_s, 1, interval_limit_s);
-		section.number("domain_id", out.domain_id, 0, UINT32_MAX);
+	for (const OutputSettings &earlier : outputs) {
+		if (earlier.name == out.name)
+			section.refuse("",
+				       text("another output is named ", out.name, ": set a different name"));
+		if (out.type == OutputType::file && earlier.path == out.path)
+			section.refuse("", text("the output ", earlier.name, " has the same path"));
 	}
-	return out;
+	outputs.push_back(std::move(out));
 }
 
 std::string yaml_of_output(const OutputSettings &output)
@@ -177,35 +206,20 @@ std::string yaml_of_output(const OutputSettings &output)
 
 } // namespace
 
-void read_logs(ConfigReader &top, Config &config)
+ConfigKeys logs_keys(Config &config)
 {
+	static OutputSettings default_output;
 	auto &out = config.of<LogsConfig>();
-	const auto add_output = [&](ConfigReader &entry) {
-		OutputSettings output = read_output(entry);
-		for (const OutputSettings &earlier : out.outputs) {
-			if (earlier.name == output.name)
-				entry.refuse("", text("another output is named ", output.name,
-						      ": set a different name"));
-			if (output.type == OutputType::file && earlier.path == output.path)
-				entry.refuse("", text("the output ", earlier.name, " has the same path"));
-		}
-		out.outputs.push_back(std::move(output));
-	};
-	top.section("log_export", [&](ConfigReader &section) {
-		read_host(section, "hostname", out.hostname);
-		section.number("active_timeout_s", out.active_timeout_s, 1, interval_limit_s);
-		section.sections("outputs", LogsConfig::output_limit_count, add_output);
-	});
-}
-
-void explain_logs(ConfigPage &page, const Config &config)
-{
-	const auto &settings = config.of<LogsConfig>();
-	std::vector<std::string> outputs(settings.outputs.size());
-	std::ranges::transform(settings.outputs, outputs.begin(), yaml_of_output);
-	page.line("log_export.hostname", yaml_or_null(settings.hostname), {}, "the system's");
-	page.line("log_export.active_timeout_s", text(settings.active_timeout_s));
-	page.line("log_export.outputs", yaml_list(outputs));
+	std::vector<std::string> shown(out.outputs.size());
+	std::ranges::transform(out.outputs, shown.begin(), yaml_of_output);
+	const auto add = [&out](ConfigReader &entry) { add_output(entry, out.outputs); };
+	// clang-format off
+	return join_keys({{
+		{"log_export.hostname", host_value(out.hostname), "The field `node`, and the hostname in syslog headers.", {.otherwise = "the system's"}},
+		{"log_export.active_timeout_s", setting::number(out.active_timeout_s, 1, interval_limit_s), "At this interval in seconds, IPFIX reports the open flows that are at least this old."},
+		{"log_export.outputs", setting::entries(LogsConfig::output_limit_count, add).shows(yaml_list(shown)), "Destinations of the records, with the keys below."},
+	}, output_keys(default_output)});
+	// clang-format on
 }
 
 Result<> check_logs(const Config &config)

@@ -14,8 +14,7 @@ struct LogsConfig {
 	std::vector<logs::OutputSettings> outputs;
 };
 
-void read_logs(ConfigReader &top, Config &config);
-void explain_logs(ConfigPage &page, const Config &config);
+[[nodiscard]] ConfigKeys logs_keys(Config &config);
 [[nodiscard]] Result<> check_logs(const Config &config);
 
 // Returns a path, or a URL such as tls://logs.example.com:6514.

@@ -12,7 +12,7 @@ Result<Config> config_of(const std::string &yaml)
 {
 	Config config;
 	ConfigReader top = ConfigReader::parse(yaml).value();
-	read_logs(top, config);
+	read_keys(top, logs_keys(config));
 	return top.finish().and_then([&] { return check_logs(config); }).map([&] { return config; });
 }
 
@@ -21,11 +21,11 @@ Result<Config> with_outputs(const std::string &outputs)
 	return config_of("log_export: {outputs: [" + outputs + "]}");
 }
 
-std::string explained(const Config &config)
+std::string explained(Config config)
 {
 	const ConfigReader::Written none;
 	ConfigPage page(none);
-	explain_logs(page, config);
+	explain_keys(page, logs_keys(config));
 	return page.text_of();
 }
 

@@ -26,7 +26,7 @@ bool peer_can_serve(const PairStatus &status)
 
 } // namespace
 
-const ConfigSection Pair::config_section{read_pair, explain_pair, check_pair};
+const ConfigSection Pair::config_section{pair_keys, check_pair};
 
 Pair::Pair(Context &context, PolicyComponent &policy, FabricNode &fabric, LeaderlessNode &leaderless,
 	   Dns &dns, Status &status)

@@ -1,4 +1,4 @@
-// Reads the section `pair`, and derives the fabric, the host services and the NAT settings from it.
+// Declares the section `pair`, and derives the fabric, the host services and the NAT settings from it.
 #include "features/pair/pair_config.h"
 
 #include "base/text.h"
@@ -28,38 +28,24 @@ Result<Address> parse_unicast(const std::string &written)
 	return address;
 }
 
-std::string address_list(const std::vector<Address> &addresses)
+KeyValue address_value(Address &out)
 {
-	return yaml_scalars(addresses, format_address);
+	return setting::parsed(out, "address", parse_unicast).shows(yaml_scalar(format_address(out)));
 }
 
-void read_pair_keys(ConfigReader &section, PairConfig &out)
+KeyValue unused_addresses(const PairConfig &pair, std::vector<Address> &out, std::size_t limit)
 {
-	section.number("node", out.node, 1, 2);
-	section.number("router_id", out.router_id, 1, UINT8_MAX);
-	section.string("fabric", out.fabric);
-	section.scalar("peer", [&](const std::string &written) {
-		return parse_unicast(written).map(
-			[&](const Address &address) { out.peer = out.sync_peer = address; });
-	});
-	section.scalar("sync_peer", [&](const std::string &written) {
-		return parse_unicast(written).map([&](const Address &address) { out.sync_peer = address; });
-	});
-	std::vector<Address> used{out.peer, out.sync_peer};
-	const auto add = [&](std::vector<Address> *list, const std::string &written) {
-		return parse_unicast(written).and_then([&](const Address &address) -> Result<> {
-			if (std::ranges::count(used, address) != 0)
+	const auto parse = [&pair](const std::string &written) -> Result<Address> {
+		auto address = parse_unicast(written);
+		for (const auto &used : {{pair.peer, pair.sync_peer},
+					 pair.inside_addresses,
+					 pair.outside_addresses,
+					 pair.members})
+			if (address && std::ranges::count(used, *address) != 0)
 				return refuse(text('\'', written, "' is used twice in this section"));
-			used.push_back(address);
-			list->push_back(address);
-			return {};
-		});
+		return address;
 	};
-	section.scalars("inside_addresses", inside_address_limit_count,
-			std::bind_front(add, &out.inside_addresses));
-	section.scalars("outside_addresses", outside_address_limit_count,
-			std::bind_front(add, &out.outside_addresses));
-	section.scalars("members", member_limit_count, std::bind_front(add, &out.members));
+	return setting::list(out, limit, "addresses", parse, format_address);
 }
 
 void imply_nat(const PairConfig &pair, DataplaneConfig &dataplane)
@@ -154,44 +140,45 @@ std::string fault_of_pair(const PairConfig &pair, const Config &config)
 	return {};
 }
 
-} // namespace
-
-void read_pair(ConfigReader &top, Config &config)
+void settle_pair(ConfigReader &section, Config &config)
 {
-	top.section("pair", [&](ConfigReader &section) {
-		auto &pair = config.of<PairConfig>();
-		read_pair_keys(section, pair);
-		if (!section.finish())
-			return;
-		if (std::ranges::all_of(config.dataplane.ports,
-					[](const auto &port) { return port.side == NW_SIDE_INSIDE; }))
-			return section.refuse("", "a pair needs an outside port in dataplane.ports");
-		imply_nat(pair, config.dataplane);
-		imply_fabric(pair, config, top.is_section("cluster"));
-		imply_host_services(pair, config.dataplane);
-		auto &dns = config.of<DnsConfig>();
-		dns.virtual_addresses = pair.inside_addresses;
-		if (dns.fabric.empty() && !config.dns_upstreams.empty() &&
-		    !top.written().contains("dns.fabric"))
-			dns.fabric = pair.fabric;
-		if (const std::string fault = fault_of_pair(pair, config); !fault.empty())
-			section.refuse("", fault);
-	});
+	auto &pair = config.of<PairConfig>();
+	if (!section.finish())
+		return;
+	if (std::ranges::all_of(config.dataplane.ports,
+				[](const auto &port) { return port.side == NW_SIDE_INSIDE; }))
+		return section.refuse("", "a pair needs an outside port in dataplane.ports");
+	imply_nat(pair, config.dataplane);
+	imply_fabric(pair, config, section.written().contains("cluster"));
+	imply_host_services(pair, config.dataplane);
+	auto &dns = config.of<DnsConfig>();
+	dns.virtual_addresses = pair.inside_addresses;
+	if (dns.fabric.empty() && !config.dns_upstreams.empty() && !section.written().contains("dns.fabric"))
+		dns.fabric = pair.fabric;
+	if (const std::string fault = fault_of_pair(pair, config); !fault.empty())
+		section.refuse("", fault);
 }
 
-void explain_pair(ConfigPage &page, const Config &config)
+} // namespace
+
+ConfigKeys pair_keys(Config &config)
 {
-	const auto &pair = config.of<PairConfig>();
-	if (pair.node == 0)
-		return page.line("pair", "null");
-	page.line("pair.node", text(pair.node));
-	page.line("pair.peer", format_address(pair.peer));
-	page.line("pair.sync_peer", yaml_scalar(format_address(pair.sync_peer)));
-	page.line("pair.inside_addresses", address_list(pair.inside_addresses));
-	page.line("pair.outside_addresses", address_list(pair.outside_addresses));
-	page.line("pair.members", address_list(pair.members));
-	page.line("pair.router_id", text(pair.router_id));
-	page.line("pair.fabric", yaml_scalar(pair.fabric));
+	auto &pair = config.of<PairConfig>();
+	const auto settle = [&config](ConfigReader &section) { settle_pair(section, config); };
+	// clang-format off
+	return join_keys({{
+		{"pair", setting::mapping("mapping").checked_by(settle).shows("null"), "Makes this node one of a [pair](../cluster/pair.md).", {.is_hidden = pair.node != 0}},
+	}, hidden_if(pair.node == 0, {
+		{"pair.node", setting::number(pair.node, 1, 2), "Node 1 is preferred, and has the lower half of `dataplane.nat.ports`.", {.fallback = "required"}},
+		{"pair.router_id", setting::number(pair.router_id, 1, UINT8_MAX), "VRRP router id in the peer's network and on each uplink.", {.after = "pair.members"}},
+		{"pair.fabric", setting::string(pair.fabric, "name"), "Fabric that carries the flows.", {.fallback = "the fabric of the records, or `pair`", .after = "pair.router_id"}},
+		{"pair.peer", address_value(pair.peer).then([&pair](ConfigReader &) { pair.sync_peer = pair.peer; }), "IPv4 address of the other node on an inside network.", {.fallback = "required"}},
+		{"pair.sync_peer", address_value(pair.sync_peer), "Address of the other node in the fabric.", {.fallback = "`pair.peer`"}},
+		{"pair.inside_addresses", unused_addresses(pair, pair.inside_addresses, inside_address_limit_count), "Floating gateway addresses, at least one of them IPv4. Each goes on the inside port that is in its network.", {.fallback = "required"}},
+		{"pair.outside_addresses", unused_addresses(pair, pair.outside_addresses, outside_address_limit_count), "Floating addresses on the uplinks. With `snat: auto`, the first IPv4 one that is not the `snat` of a further uplink is the SNAT address."},
+		{"pair.members", unused_addresses(pair, pair.members, member_limit_count), "Addresses of further members, which may reach the fabric `pair`."},
+	})});
+	// clang-format on
 }
 
 Result<> check_pair(const Config &config)

@@ -17,9 +17,8 @@ struct PairConfig {
 	std::string fabric;
 };
 
-// Also adds the settings that a pair implies.
-void read_pair(ConfigReader &top, Config &config);
-void explain_pair(ConfigPage &page, const Config &config);
+// Reading them also adds the settings that a pair implies.
+[[nodiscard]] ConfigKeys pair_keys(Config &config);
 [[nodiscard]] Result<> check_pair(const Config &config); // against the ports of this host
 
 [[nodiscard]] std::string maintenance_path(const Config &config);

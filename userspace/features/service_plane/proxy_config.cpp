@@ -1,4 +1,4 @@
-// Validates and explains the keys of the proxy.
+// Declares and validates the keys of the proxy.
 #include "features/service_plane/proxy_config.h"
 
 #include "abi/proxy.h"
@@ -14,16 +14,18 @@ namespace neuwerk::daemon {
 namespace {
 
 constexpr std::uint32_t proxy_thread_limit_count = 1024;
+constexpr const char *fixed_limits = "the proxy has fixed limits and no pool";
 
-void read_choice(ConfigReader &section, std::string_view key, std::string_view off, std::string_view on,
-		 bool &out)
+KeyValue either(const std::string &off, const std::string &on, bool &out)
 {
-	section.scalar(key, [&](const std::string &written) -> Result<> {
-		if (written != off && written != on)
-			return refuse(text('\'', written, "' is neither ", off, " nor ", on));
-		out = written == on;
-		return {};
-	});
+	return setting::choice({off, on})
+		.shows(out ? on : off)
+		.parsed_by([off, on, &out](const std::string &written) -> Result<> {
+			if (written != off && written != on)
+				return refuse(text('\'', written, "' is neither ", off, " nor ", on));
+			out = written == on;
+			return {};
+		});
 }
 
 void read_http_ports(ConfigReader &section, ProxyConfig &out)
@@ -67,9 +69,7 @@ void open_explicit_port(ConfigReader &section, Config &config, std::uint16_t por
 
 void read_earlier_keys(ConfigReader &section, Config &config)
 {
-	bool &verifies = config.of<ProxyConfig>().verifies_upstream;
-	read_choice(section, "upstream_verify", "insecure", "strict", verifies);
-	if (!verifies)
+	if (!config.of<ProxyConfig>().verifies_upstream)
 		config.warnings.emplace_back(
 			"tls_intercept.upstream_verify: insecure makes clients accept any server certificate "
 			"on "
@@ -77,55 +77,49 @@ void read_earlier_keys(ConfigReader &section, Config &config)
 	for (const char *key : {"io_timeout_secs", "listen_backlog", "h2"}) {
 		if (section.has(key))
 			config.warnings.push_back(
-				text("tls_intercept.", key,
-				     " has no effect: the proxy has fixed limits and no pool"));
+				text("tls_intercept.", key, " has no effect: ", fixed_limits));
 		section.pass_over(key);
 	}
 }
 
-} // namespace
-
-void read_proxy(ConfigReader &top, Config &config)
+void settle_port(ConfigReader &section, Config &config)
 {
-	auto &out = config.of<ProxyConfig>();
-	top.section("proxy", [&](ConfigReader &section) {
-		std::uint32_t port = 0;
-		section.number("port", port, 1, UINT16_MAX);
-		out.port = static_cast<std::uint16_t>(port);
-		read_http_ports(section, out);
-		read_choice(section, "deny_response", "reset", "forbidden", out.answers_forbidden);
-		read_path(section, "upstream_ca", out.upstream_ca);
-		read_upstream(section, out.upstream);
-		section.boolean("log_queries", out.logs_queries);
-		section.number("threads", out.threads, 1, proxy_thread_limit_count);
-		read_path(section, "binary", out.binary);
-		if (out.port != 0 && config.dataplane.ports.empty())
-			section.refuse("port", "this node has no data ports");
-		else if (out.port != 0)
-			open_explicit_port(section, config, out.port);
-	});
-	if (out.port != 0 && config.dns_upstreams.empty())
+	const std::uint16_t port = config.of<ProxyConfig>().port;
+	if (port == 0)
+		return;
+	if (config.dataplane.ports.empty())
+		return section.refuse("port", "this node has no data ports");
+	open_explicit_port(section, config, port);
+	if (config.dns_upstreams.empty())
 		config.warnings.emplace_back(
 			"proxy.port: without dns.upstreams, the proxy serves only requests for IP addresses");
-	top.section("tls_intercept", [&](ConfigReader &section) { read_earlier_keys(section, config); });
 }
 
-void explain_proxy(ConfigPage &page, const Config &config)
+} // namespace
+
+ConfigKeys proxy_keys(Config &config)
 {
-	const auto &proxy = config.of<ProxyConfig>();
-	std::vector<std::string> ports;
-	ports.reserve(proxy.http_ports.size());
-	for (const std::uint16_t port : proxy.http_ports)
-		ports.push_back(text(port));
-	page.line("proxy.port", proxy.port == 0 ? "null" : text(proxy.port));
-	page.line("proxy.http_ports", yaml_list(ports));
-	page.line("proxy.deny_response", proxy.answers_forbidden ? "forbidden" : "reset");
-	page.line("proxy.upstream_ca", yaml_or_null(proxy.upstream_ca));
-	explain_upstream(page, proxy.upstream);
-	page.line("proxy.log_queries", yaml_boolean(proxy.logs_queries));
-	page.line("proxy.threads", proxy.threads == 0 ? "null" : text(proxy.threads), {}, "one per CPU");
-	page.line("proxy.binary", yaml_or_null(proxy.binary), {}, "next to neuwerkd");
-	page.line("tls_intercept.upstream_verify", proxy.verifies_upstream ? "strict" : "insecure");
+	auto &out = config.of<ProxyConfig>();
+	const auto read_ports = [&out](ConfigReader &section, auto) { read_http_ports(section, out); };
+	const auto format_port = [](std::uint16_t port) { return text(port); };
+	// clang-format off
+	return join_keys({{
+		{"proxy", setting::mapping().checked_by([&config](ConfigReader &section) { settle_port(section, config); }), ""},
+		{"proxy.port", setting::port(out.port), "TCP port of the [explicit proxy](ports.md#explicit-proxy), for clients that have `HTTPS_PROXY` set."},
+		{"proxy.http_ports", KeyValue{"ports", setting::number(1, UINT16_MAX).schema}.list(NW_HTTP_PORT_LIMIT).read_by(read_ports).shows(yaml_scalars(out.http_ports, format_port)), "On these ports, the Host of plain HTTP is checked under a rule with `hosts`. `[]` turns the check off."},
+		{"proxy.deny_response", either("reset", "forbidden", out.answers_forbidden), "With `forbidden`, a denied HTTP request gets a 403 that names the rule, and a failed server a 502 with the cause. The explicit port always answers so. Under a rule with only `hosts`, the page names no rule, and only the first request of a connection gets it."},
+		{"proxy.upstream_ca", setting::path(out.upstream_ca), "PEM file of CAs that servers may use besides the system's CAs. It may hold a missing intermediate. The file has at most 2 MiB."},
+	}, upstream_keys(out.upstream), {
+		{"proxy.log_queries", setting::flag(out.logs_queries), "The [access log](logs.md#requests) includes queries, which often contain tokens."},
+		{"proxy.threads", setting::number(out.threads, 1, proxy_thread_limit_count), "Threads that serve connections.", {.otherwise = "one per CPU"}},
+		{"proxy.binary", setting::path(out.binary), "Path of `neuwerk-proxy`.", {.otherwise = "next to neuwerkd"}},
+		{"tls_intercept", setting::mapping().checked_by([&config](ConfigReader &section) { read_earlier_keys(section, config); }), ""},
+		{"tls_intercept.upstream_verify", either("insecure", "strict", out.verifies_upstream), "With `insecure`, the proxy accepts any server certificate on intercepted connections."},
+		{"tls_intercept.io_timeout_secs", setting::anything(), fixed_limits, {.status = KeyStatus::ignored}},
+		{"tls_intercept.listen_backlog", setting::anything(), fixed_limits, {.status = KeyStatus::ignored}},
+		{"tls_intercept.h2", setting::anything(), fixed_limits, {.status = KeyStatus::ignored}},
+	}});
+	// clang-format on
 }
 
 Result<> check_proxy(const Config &config)

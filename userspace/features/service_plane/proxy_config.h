@@ -19,8 +19,7 @@ struct ProxyConfig {
 };
 
 // An explicit port is added to dataplane.host_services.
-void read_proxy(ConfigReader &top, Config &config);
-void explain_proxy(ConfigPage &page, const Config &config);
+[[nodiscard]] ConfigKeys proxy_keys(Config &config);
 [[nodiscard]] Result<> check_proxy(const Config &config);
 
 struct ProxyUse {

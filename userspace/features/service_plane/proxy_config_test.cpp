@@ -7,7 +7,7 @@ namespace neuwerk::daemon {
 
 namespace {
 
-const ConfigSection proxy_section{read_proxy, explain_proxy};
+const ConfigSection proxy_section{proxy_keys};
 const ConfigSection *const proxy_sections[] = {&proxy_section};
 constexpr const char *two_arms =
 	"version: 1\ndataplane: {ports: [{interface: a, side: inside}, {interface: b, side: outside}]}\n";

@@ -87,7 +87,7 @@ v1::ProxyBlocks blocks_of(std::span<const Blocklist::Entry> entries)
 
 } // namespace
 
-const ConfigSection ServicePlane::config_section{read_proxy, explain_proxy, check_proxy};
+const ConfigSection ServicePlane::config_section{proxy_keys, check_proxy};
 
 ServicePlane::ServicePlane(Context &context, PolicyComponent &policy, InterceptionCa &ca, Dns &dns,
 			   Status &status, Blocklist &blocklist, FabricNode &fabric)

@@ -1,4 +1,4 @@
-// Validates and explains the parent proxy and the CAs of single hosts.
+// Declares and validates the parent proxy and the CAs of single hosts.
 #include "features/service_plane/upstream_config.h"
 
 #include "base/saved_text.h"
@@ -10,15 +10,14 @@ namespace neuwerk::daemon {
 namespace {
 
 // The message does not repeat the value, because a URL may contain a password.
-Result<> read_parent_address(std::string_view written, NodeEndpoint &out)
+Result<NodeEndpoint> parse_parent_address(std::string_view written)
 {
 	written.remove_prefix(written.starts_with("http://") ? std::string_view("http://").size() : 0);
 	written.remove_suffix(written.ends_with('/') ? 1 : 0);
-	const auto endpoint = parse_node_endpoint(written);
+	auto endpoint = parse_node_endpoint(written);
 	if (!endpoint || endpoint->port == 0)
 		return refuse("must be HOST:PORT of a plain HTTP proxy, without credentials");
-	out = *endpoint;
-	return {};
+	return endpoint;
 }
 
 Result<std::string> parse_exception(const std::string &written)
@@ -30,66 +29,70 @@ Result<std::string> parse_exception(const std::string &written)
 	return hosts::parse_entry(written);
 }
 
-void read_parent(ConfigReader &section, ParentConfig &out)
+Result<std::string> parse_password(const std::string &written)
 {
-	if (!section.scalar("address", [&](const std::string &written) {
-		    return read_parent_address(written, out.address);
-	    }))
-		section.refuse("", "address is required");
-	section.string("username", out.username);
-	if (out.username.find(':') != std::string::npos)
-		section.refuse("username", "must not contain a colon");
-	const bool has_password = section.scalar("password", [&](const std::string &written) -> Result<> {
-		out.password_secret = secret_name_of(written).value_or("");
-		return out.password_secret.empty()
-			       ? refuse("must be <secrets.NAME>; see `neuwerkctl secret set`")
-			       : Result<>();
-	});
-	if (has_password == out.username.empty())
-		section.refuse("", "set both username and password, or neither");
-	section.scalars("except", UpstreamConfig::entry_limit_count, [&](const std::string &written) {
-		return parse_exception(written).map(
-			[&](const std::string &entry) { out.exceptions.push_back(entry); });
-	});
+	std::string name = secret_name_of(written).value_or("");
+	if (name.empty())
+		return refuse("must be <secrets.NAME>; see `neuwerkctl secret set`");
+	return name;
 }
 
-void read_host_ca(ConfigReader &section, HostCaConfig &out)
+ConfigKeys parent_keys(ParentConfig &out)
 {
-	section.scalars("hosts", UpstreamConfig::entry_limit_count, [&](const std::string &written) {
-		return hosts::parse_entry(written).map(
-			[&](const std::string &entry) { out.hosts.push_back(entry); });
-	});
-	read_path(section, "path", out.path);
-	if (out.hosts.empty() || out.path.empty())
-		section.refuse("", "hosts and path are required");
+	const auto need_address = [](ConfigReader &section) {
+		if (!section.has("address"))
+			section.refuse("", "address is required");
+	};
+	const auto check_username = [&out](ConfigReader &section) {
+		if (out.username.find(':') != std::string::npos)
+			section.refuse("username", "must not contain a colon");
+	};
+	const auto need_both = [&out](ConfigReader &section) {
+		if (out.password_secret.empty() != out.username.empty())
+			section.refuse("", "set both username and password, or neither");
+	};
+	// clang-format off
+	return {
+		{"proxy.parent.address", setting::parsed(out.address, "`HOST:PORT`", parse_parent_address).shows(yaml_scalar(format_node_endpoint(out.address))).then(need_address), "An HTTP proxy without TLS. The system's resolver looks a name up every 30 s.", {.fallback = "required"}},
+		{"proxy.parent.username", setting::string(out.username, "text").then(check_username), "User name for Basic authentication."},
+		{"proxy.parent.password", setting::parsed(out.password_secret, "`<secrets.NAME>`", parse_password).shows(yaml_or_null(out.username.empty() ? "" : text("<secrets.", out.password_secret, '>'))).then(need_both), "The [secret](../cluster/fabric.md#secrets) that holds the password."},
+		{"proxy.parent.except", setting::list(out.exceptions, UpstreamConfig::entry_limit_count, "entries", parse_exception), "Networks, and entries as in `hosts`, that are reached directly. Internal servers always are."},
+	};
+	// clang-format on
+}
+
+ConfigKeys host_ca_keys(HostCaConfig &out)
+{
+	// clang-format off
+	return {
+		{"proxy.host_cas[].hosts", setting::list(out.hosts, UpstreamConfig::entry_limit_count, "names", hosts::parse_entry), "The servers, written as in `hosts` of a policy.", {.fallback = "required"}},
+		{"proxy.host_cas[].path", setting::path(out.path), "PEM file of at most 32 KiB.", {.fallback = "required"}},
+	};
+	// clang-format on
 }
 
 } // namespace
 
-void read_upstream(ConfigReader &proxy, UpstreamConfig &out)
+ConfigKeys upstream_keys(UpstreamConfig &out)
 {
-	proxy.section("parent", [&](ConfigReader &section) { read_parent(section, out.parent); });
-	proxy.sections("host_cas", UpstreamConfig::host_ca_limit_count,
-		       [&](ConfigReader &section) { read_host_ca(section, out.host_cas.emplace_back()); });
-}
-
-void explain_upstream(ConfigPage &page, const UpstreamConfig &config)
-{
-	std::vector<std::string> host_cas;
-	host_cas.reserve(config.host_cas.size());
-	for (const auto &[hosts, path] : config.host_cas)
-		host_cas.push_back(text("{hosts: ", yaml_scalars(hosts, std::identity()),
-					", path: ", yaml_scalar(path), '}'));
-	page.line("proxy.host_cas", yaml_list(host_cas));
-	const ParentConfig &parent = config.parent;
-	if (parent.address.host.empty())
-		return page.line("proxy.parent", "null");
-	page.line("proxy.parent.address", yaml_scalar(format_node_endpoint(parent.address)));
-	page.line("proxy.parent.username", yaml_or_null(parent.username));
-	page.line(
-		"proxy.parent.password",
-		yaml_or_null(parent.username.empty() ? "" : text("<secrets.", parent.password_secret, '>')));
-	page.line("proxy.parent.except", yaml_scalars(parent.exceptions, std::identity()));
+	static HostCaConfig default_ca;
+	std::vector<std::string> shown;
+	for (const auto &[hosts, path] : out.host_cas)
+		shown.push_back(text("{hosts: ", yaml_scalars(hosts), ", path: ", yaml_scalar(path), '}'));
+	const auto add_ca = [&out](ConfigReader &entry) {
+		HostCaConfig &added = out.host_cas.emplace_back();
+		read_keys(entry, host_ca_keys(added), "proxy.host_cas[].");
+		if (added.hosts.empty() || added.path.empty())
+			entry.refuse("", "hosts and path are required");
+	};
+	const bool has_parent = !out.parent.address.host.empty();
+	// clang-format off
+	return join_keys({{
+		{"proxy.parent", setting::mapping("mapping").checked_by([](ConfigReader &) {}).shows("null"), "Sends connections through a parent proxy.", {.after = "proxy.host_cas", .is_hidden = has_parent}},
+	}, hidden_if(!has_parent, parent_keys(out.parent)), {
+		{"proxy.host_cas", setting::entries(UpstreamConfig::host_ca_limit_count, add_ca).shows(yaml_list(shown)), "Like `upstream_ca`, but for some servers only, as in `{hosts: [old.example.com], path: /etc/neuwerk/old.pem}`. The first entry that covers the server name applies. Rules on the certificate use `trust_anchors_pem` instead."},
+	}, host_ca_keys(default_ca)});
+	// clang-format on
 }
 
 // A comment between the certificates may be in any encoding.

@@ -24,8 +24,7 @@ struct UpstreamConfig {
 	ParentConfig parent;
 };
 
-void read_upstream(ConfigReader &proxy, UpstreamConfig &out);
-void explain_upstream(ConfigPage &page, const UpstreamConfig &config);
+[[nodiscard]] ConfigKeys upstream_keys(UpstreamConfig &out);
 
 // Fails if the file has no complete PEM certificate, or is too large. `key` is for the message.
 [[nodiscard]] Result<std::string> read_ca_file(std::string_view key, const std::string &path,
