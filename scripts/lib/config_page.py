@@ -29,7 +29,7 @@ def default_of(key: Json) -> str:
     if fallback := key["fallback"]:
         is_prose = fallback in ("none", "required") or " " in fallback or "`" in fallback
         return str(fallback) if is_prose else f"`{fallback}`"
-    value = key["value"].strip('"')
+    value: str = key["value"].strip('"')
     return "none" if value in ("null", "[]", "{}") else value if value.isdigit() else f"`{value}`"
 
 
