@@ -47,7 +47,7 @@ std::vector<model::Decider> asymmetric_rules(const model::Policy &policy)
 	for (std::size_t g = 0; g < policy.source_groups.size(); g++)
 		for (std::uint32_t r = 0; r < policy.source_groups[g].rules.size(); r++)
 			if (const model::Rule &rule = policy.source_groups[g].rules[r];
-			    is_asymmetric(rule) && rule.action == model::Action::allow)
+			    rule.match.is_asymmetric && rule.action == model::Action::allow)
 				found.push_back({model::group_number_at(g), r});
 	return found;
 }

@@ -7,6 +7,7 @@
 #include "base/timestamps.h"
 #include "path/packet.h"
 #include "policy/compile.h"
+#include "policy/model/rule_traits.h"
 
 namespace neuwerk::policy {
 
@@ -98,7 +99,7 @@ void add_inbound_warnings(const model::Policy &policy, const CompiledPolicy &com
 	for (std::size_t i = 0; i < policy.inbound.size(); i++) {
 		const model::InboundRule &rule = policy.inbound[i];
 		const std::string path = text("inbound[", i, ']');
-		if (rule.expires_s == model::disabled_s)
+		if (!is_enabled(rule))
 			continue;
 		if (compiled.resolved() && rule.expires_s <= compiled.resolved()->from_s)
 			out.push_back({path + ".expires",

@@ -152,10 +152,6 @@ public:
 	{
 		return !has_older_member && level <= members_level;
 	}
-	bool takes_hosts() const override
-	{
-		return !has_older_member;
-	}
 	bool takes_edits() const override
 	{
 		return false;

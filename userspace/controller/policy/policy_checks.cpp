@@ -1,12 +1,14 @@
-// Collects the warnings of the compiler and of the hostname rules.
+// Checks the feature levels of a policy, and collects the warnings of the compiler and of the hostname rules.
 #include "controller/policy/policy_checks.h"
 
 #include "base/text.h"
 #include "base/timestamps.h"
 #include "controller/policy/rule_obstacles.h"
 #include "policy/dns/review.h"
-#include "policy/model/gateway_traits.h"
-#include "policy/grant_sets.h"
+#include "policy/document/to_json.h"
+#include "policy/language/levels.h"
+#include "policy/model/rule_traits.h"
+#include "store/state/state.h"
 
 #include <algorithm>
 
@@ -21,8 +23,7 @@ std::vector<policy::Warning> expired_rules(const model::Policy &policy,
 	for (std::size_t g = 0; compiled.resolved() && g < policy.source_groups.size(); g++)
 		for (std::size_t r = 0; r < policy.source_groups[g].rules.size(); r++)
 			if (const model::Rule &rule = policy.source_groups[g].rules[r];
-			    rule.expires_s != model::disabled_s &&
-			    rule.expires_s <= compiled.resolved()->from_s)
+			    is_enabled(rule) && rule.expires_s <= compiled.resolved()->from_s)
 				warnings.push_back(
 					{text("source_groups[", g, "].rules[", r, "].expires"),
 					 text("the rule expired at ", format_time_s(rule.expires_s),
@@ -30,50 +31,57 @@ std::vector<policy::Warning> expired_rules(const model::Policy &policy,
 	return warnings;
 }
 
-} // namespace
+// What the members below a feature level would do, from level 3 on.
+constexpr std::array risks{"they do not know hosts, lists in proto, hostnames in tests, or dns_order (which "
+			   "policy.dns_binding sets)",
+			   "they do not know sets, expires, threat_action or Kubernetes sources",
+			   "they do not know reject, inbound, match.internal, ESP or GRE",
+			   "they do not know any_resolver",
+			   "their inbound rules cannot deny or use feeds",
+			   "they would ignore enabled: false",
+			   "they do not know match.asymmetric"};
 
-bool needs_hosts_level(const model::Rule &rule)
+bool uses(const policy::Node &object, policy::Kind kind, const policy::KeyLevel &wanted)
 {
-	return !rule.match.hosts.empty() || !rule.match.more_protocols.empty();
-}
-
-bool needs_hosts_level(const model::Policy &policy)
-{
-	return policy.asks_packet_order || policy::has_rule(policy, needs_hosts_level) ||
-	       std::ranges::any_of(policy.tests,
-				   [](const model::PolicyTest &test) { return !test.hostname.empty(); });
-}
-
-bool needs_gateway_level(const model::Rule &rule)
-{
-	return rule.rejects || is_internal(rule) || names_tunnel(rule);
-}
-
-bool needs_gateway_level(const model::Policy &policy)
-{
-	return !policy.inbound.empty() || has_rejects(policy) ||
-	       policy::has_rule(policy, needs_gateway_level) ||
-	       std::ranges::any_of(policy.tests, [](const model::PolicyTest &test) {
-		       return test.expects_reject || test.is_inbound ||
-			      model::is_tunnel(test.packet.protocol);
-	       });
-}
-
-bool needs_list_options_level(const model::Policy &policy)
-{
-	return std::ranges::any_of(policy.inbound, [&](const model::InboundRule &rule) {
-		return rule.denies || std::ranges::any_of(policy.sets, [&](const model::NamedSet &set) {
-			       return !set.feeds.empty() && std::ranges::count(rule.source_sets, set.id) != 0;
-		       });
+	return std::ranges::any_of(keys_of(kind), [&](const policy::Key &key) {
+		const policy::Node *value = member(object, key.name);
+		const bool is_list = value && value->kind() == policy::Node::Kind::array;
+		const bool is_key = key.name == wanted.key &&
+				    (wanted.object == kind || wanted.object == policy::Kind::none);
+		const auto matches = [&](const policy::Node &item) {
+			return (is_key && (wanted.value.empty() || wanted.value == item.text() ||
+					   (is_list && wanted.value == "[]"))) ||
+			       uses(item, key.inside, wanted);
+		};
+		return value && (is_list ? std::ranges::any_of(value->items(), matches) : matches(*value));
 	});
 }
 
-bool has_disabled_parts(const model::Policy &policy)
+// This depends on two places of the document, so no key can declare it.
+bool has_inbound_feeds(const model::Policy &policy)
 {
-	constexpr auto is_disabled = [](const auto &rule) { return rule.expires_s == model::disabled_s; };
-	return policy::has_rule(policy, is_disabled) || std::ranges::any_of(policy.inbound, is_disabled) ||
-	       std::ranges::any_of(policy.source_groups, &model::SourceGroup::is_disabled) ||
-	       std::ranges::any_of(policy.sets, &model::NamedSet::is_disabled);
+	return std::ranges::any_of(policy.inbound, [&](const model::InboundRule &rule) {
+		return std::ranges::any_of(policy.sets, [&](const model::NamedSet &set) {
+			return !set.feeds.empty() && std::ranges::count(rule.source_sets, set.id) != 0;
+		});
+	});
+}
+
+} // namespace
+
+Result<> check_member_support(const PolicyRepository &repository, const model::Policy &policy)
+{
+	if (repository.takes_level(state::command_version))
+		return {};
+	const policy::Node document = policy::document_of(policy);
+	for (const policy::KeyLevel &each : policy::key_levels())
+		if (!repository.takes_level(each.level) &&
+		    (uses(document, policy::Kind::document, each) ||
+		     (each.level == state::list_options_version && has_inbound_feeds(policy))))
+			return fail(ErrorKind::conflict,
+				    text("upgrade the remaining members first: ",
+					 risks.at(each.level - state::policy_hosts_version)));
+	return {};
 }
 
 std::vector<std::string> texts_of(const std::vector<policy::Warning> &warnings)

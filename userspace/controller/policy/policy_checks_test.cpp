@@ -1,5 +1,6 @@
 // Tests the writes of policies with gateway features: older members, older clients, and the configuration.
 #include "controller/policy/ending_flows.h"
+#include "controller/policy/policy_checks.h"
 #include "controller/policy/policy_controller_fixture.h"
 
 #include <doctest/doctest.h>
@@ -28,6 +29,60 @@ TEST_CASE_FIXTURE(ControllerFixture, "gateway features are refused until every m
 	     {R"({"action":"reject","match":{}})", R"({"action":"allow","match":{"internal":true}})",
 	      R"({"action":"allow","match":{"proto":"esp"}})"})
 		CHECK(is_refused(control->write({.document = rule, .target = api::RuleTarget{"g", "r"}})));
+}
+
+TEST_CASE_FIXTURE(ControllerFixture, "each key and value needs exactly its feature level")
+{
+	const auto in_group = [](const std::string &keys) {
+		return R"({"source_groups":[{"id":"g","mode":"enforce",)" + keys + "}]}";
+	};
+	const std::string clients = R"("sources":{"ips":["10.0.0.5"]},)";
+	const auto in_rule = [&](const std::string &keys) {
+		return in_group(clients + R"("rules":[{"id":"r",)" + keys + "}]");
+	};
+	const auto in_match = [&](const std::string &keys) {
+		return in_rule(R"("action":"allow","match":{)" + keys + '}');
+	};
+	const auto in_test = [](const std::string &keys) {
+		return R"({"tests":[{"from":"10.0.0.5",)" + keys + "}]}";
+	};
+	const std::string to_port = R"("proto":"tcp","dport":80,)", to_server = R"("to":"192.0.2.1",)";
+	const std::vector<std::pair<std::uint32_t, std::string>> cases{
+		{state::policy_hosts_version, R"({"dns_order":"packet"})"},
+		{state::policy_hosts_version, in_match(R"("hosts":["example.com"])")},
+		{state::policy_hosts_version, in_match(R"("proto":["tcp","udp"])")},
+		{state::policy_hosts_version, in_test(to_port + R"("to":"example.com","expect":"deny")")},
+		{state::policy_sets_version, R"({"sets":[{"id":"s","entries":["192.0.2.1"]}]})"},
+		{state::policy_sets_version,
+		 in_rule(R"("action":"allow","expires":"2099-01-01","match":{})")},
+		{state::policy_sets_version, in_group(clients + R"("threat_action":"deny")")},
+		{state::policy_sets_version,
+		 in_group(R"("sources":{"kubernetes":[{"integration":"k","node_selector":{}}]})")},
+		{state::policy_gateway_version, in_group(clients + R"("default_action":"REJECT")")},
+		{state::policy_gateway_version, in_match(R"("proto":["tcp",47])")},
+		{state::policy_gateway_version, in_test(to_server + R"("proto":"esp","expect":"deny")")},
+		{state::policy_gateway_version, in_test(to_server + to_port + R"("expect":"reject")")},
+		{state::policy_gateway_version,
+		 in_test(to_server + to_port + R"("inbound":true,"expect":"deny")")},
+		{state::list_options_version,
+		 R"({"sets":[{"id":"s","feeds":["f"]}],"inbound":[{"id":"i","from_sets":["s"],"proto":"tcp",)"
+		 R"("ports":[22],"forward_to":"10.0.0.5"}]})"},
+		{state::policy_asymmetric_version, in_match(R"("internal":true,"asymmetric":true)")}};
+	const auto is_supported = [&](const std::string &document, std::uint32_t level) {
+		repository.members_level = level;
+		return check_member_support(repository, policy::parse(document, policy::Syntax::json).value())
+			.has_value();
+	};
+	for (const auto &each : cases) {
+		CAPTURE(each.second);
+		CHECK(is_supported(each.second, each.first));
+		CHECK_FALSE(is_supported(each.second, each.first - 1));
+	}
+	// A key with its default value is no risk.
+	CHECK(is_supported(
+		in_group(clients + R"("enabled":true,"any_resolver":false,"threat_action":"alert")"), 1));
+	CHECK(is_supported(in_match(R"("internal":false,"proto":["tcp"])"), 1));
+	CHECK(is_supported(in_test(to_server + to_port + R"("expect":"deny")"), 1));
 }
 
 TEST_CASE_FIXTURE(ControllerFixture, "any_resolver is refused until every member knows it")

@@ -259,11 +259,6 @@ bool PolicyRecords::takes_level(std::uint32_t level) const
 	return state::all_members_know(store_, level);
 }
 
-bool PolicyRecords::takes_hosts() const
-{
-	return store_.permits(state::policy_hosts_version);
-}
-
 bool PolicyRecords::takes_edits() const
 {
 	// A leaderless cluster replicates whole documents, because the base of an edit may lose a conflict.

@@ -46,8 +46,6 @@ public:
 	[[nodiscard]] virtual Result<std::vector<policy::RuleEdit>> edits(const PolicyRecord &record,
 									  std::uint64_t after) const = 0;
 	[[nodiscard]] virtual bool takes_edits() const = 0; // commit() may be given a delta
-	// Whether every member understands hosts, dns_order, lists of protocols and PolicyRecord::yaml.
-	[[nodiscard]] virtual bool takes_hosts() const = 0;
 	[[nodiscard]] virtual bool takes_level(std::uint32_t level) const = 0;
 	// Newest first, without documents.
 	[[nodiscard]] virtual Result<std::vector<PolicyRecord>> history() const = 0;

@@ -8,7 +8,6 @@
 #include "controller/policy/policy_checks.h"
 #include "policy/dns/connection.h"
 #include "policy/grant_sets.h"
-#include "policy/model/gateway_traits.h"
 
 #include <algorithm>
 #include <iterator>
@@ -53,36 +52,6 @@ policy::Terms parse_options(const PolicyWrite &write, const PolicyConfig &config
 			  : is_from_program(write) ? policy::Writer::client
 						   : policy::Writer::person,
 		.binds_strictly = config.binds_strictly && !is_record(write) && !write.target};
-}
-
-Result<> check_member_support(const PolicyRepository &repository, const model::Policy &written)
-{
-	if (policy::uses_sets(written) && !repository.takes_level(state::policy_sets_version))
-		return fail(ErrorKind::conflict,
-			    "upgrade the remaining members first: they do not know sets, "
-			    "expires, threat_action or Kubernetes sources");
-	if (needs_hosts_level(written) && !repository.takes_hosts())
-		return fail(ErrorKind::conflict,
-			    "upgrade the remaining members first: they do not know hosts, lists in proto, "
-			    "hostnames in tests, or dns_order (which policy.dns_binding sets)");
-	if (needs_gateway_level(written) && !repository.takes_level(state::policy_gateway_version))
-		return fail(ErrorKind::conflict, "upgrade the remaining members first: they do not know "
-						 "reject, inbound, match.internal, ESP or GRE");
-	if (policy::uses_any_resolver(written) && !repository.takes_level(state::policy_any_resolver_version))
-		return fail(ErrorKind::conflict,
-			    "upgrade the remaining members first: they do not know any_resolver");
-	if (needs_list_options_level(written) && !repository.takes_level(state::list_options_version))
-		return fail(
-			ErrorKind::conflict,
-			"upgrade the remaining members first: their inbound rules cannot deny or use feeds");
-	if (has_disabled_parts(written) && !repository.takes_level(state::policy_enabled_version))
-		return fail(ErrorKind::conflict,
-			    "upgrade the remaining members first: they would ignore enabled: false");
-	if (policy::has_rule(written, model::is_asymmetric) &&
-	    !repository.takes_level(state::policy_asymmetric_version))
-		return fail(ErrorKind::conflict,
-			    "upgrade the remaining members first: they do not know match.asymmetric");
-	return {};
 }
 
 void warn_of_disabled_features(PreparedPolicy &prepared, const Config &config)

@@ -14,6 +14,7 @@
 #include "base/timestamps.h"
 #include "controller/policy/completed_document.h"
 #include "controller/policy/failing_tests.h"
+#include "store/state/state.h"
 
 #include <algorithm>
 #include <utility>
@@ -244,7 +245,7 @@ Result<PolicyWritten> RevisionWriter::apply(const PolicyWrite &write, const Poli
 	if (!prepared)
 		return tl::unexpected(prepared.error());
 	PolicyRecord next = successor(write, std::move(prepared->stored));
-	if (current_.repository->takes_hosts())
+	if (current_.repository->takes_level(state::policy_hosts_version))
 		next.yaml = yaml_of(write);
 	const bool means_the_same = current_.state.record.revision != 0 &&
 				    current_.document.equals(next.document) &&

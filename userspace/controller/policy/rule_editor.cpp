@@ -61,14 +61,13 @@ Result<PolicyWritten> RuleEditor::edit(const PolicyWrite &asked, const api::Rule
 		policy::unreached_warning(change.places.group, change.places.to.value_or(0), target.rule);
 
 	auto prepared = known ? prepare_edit(change) : fail(ErrorKind::unavailable, "not active");
-	auto delta = prepared &&
-				     (!needs_hosts_level(prepared->change.rule) ||
-				      current_.repository->takes_hosts()) &&
-				     (!needs_gateway_level(prepared->change.rule) ||
-				      current_.repository->takes_level(state::policy_gateway_version)) &&
-				     !means_the_same(*known, prepared->change)
-			     ? delta_of(change)
-			     : std::nullopt;
+	const auto is_supported = [&](const model::Rule &rule) {
+		return check_member_support(*current_.repository, {.source_groups = {{.rules = {rule}}}});
+	};
+	auto delta =
+		prepared && is_supported(prepared->change.rule) && !means_the_same(*known, prepared->change)
+			? delta_of(change)
+			: std::nullopt;
 	bool is_hidden = delta && prepared->step.is_unreached;
 	auto written = delta ? commit_edit(write, std::move(*delta), std::move(*prepared))
 			     : edit_document(write, change);

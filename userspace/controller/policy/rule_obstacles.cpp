@@ -5,6 +5,7 @@
 #include "base/networks.h"
 #include "base/text.h"
 #include "controller/host/uplinks.h"
+#include "policy/model/rule_traits.h"
 
 #include <algorithm>
 
@@ -165,13 +166,13 @@ std::vector<policy::Warning> rule_obstacles(const model::Policy &policy, const D
 	for (std::size_t i = 0; has_ports && i < policy.inbound.size(); i++) {
 		const model::InboundRule &rule = policy.inbound[i];
 		warn(inbound_obstacle(rule, config, facts), "inbound[", i, ']');
-		if (rule.target && rule.expires_s != model::disabled_s)
+		if (rule.target && is_enabled(rule))
 			warn(check.of_target(rule.target->address), "inbound[", i, "].forward_to");
 	}
 	for (std::size_t g = 0; has_ports && g < policy.source_groups.size(); g++)
 		for (std::size_t r = 0; r < policy.source_groups[g].rules.size(); r++)
 			if (const model::Rule &rule = policy.source_groups[g].rules[r];
-			    rule.action == model::Action::allow && rule.expires_s != model::disabled_s)
+			    rule.action == model::Action::allow && is_enabled(rule))
 				warn(check.of_rule(rule.match), "source_groups[", g, "].rules[", r,
 				     "].match");
 	return warnings;

@@ -4,6 +4,7 @@
 #include "base/networks.h"
 #include "base/text.h"
 #include "policy/model/order.h"
+#include "policy/model/rule_traits.h"
 
 namespace neuwerk::suggest {
 
@@ -15,7 +16,7 @@ bool denies_threat_feed(const Evaluator &current, const model::Rule &rule)
 		const auto found = current.lists.feeds.find(name);
 		return found != current.lists.feeds.end() && found->second.is_threat;
 	};
-	return rule.action == model::Action::deny && rule.expires_s != model::disabled_s && rule.match.sets &&
+	return rule.action == model::Action::deny && is_enabled(rule) && rule.match.sets &&
 	       std::ranges::any_of(current.policy.sets, [&](const model::NamedSet &set) {
 		       return !set.is_disabled &&
 			      std::ranges::count(rule.match.sets->destinations, set.id) != 0 &&

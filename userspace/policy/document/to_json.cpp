@@ -6,6 +6,7 @@
 #include "base/timestamps.h"
 #include "policy/model/gateway_traits.h"
 #include "policy/document/document.h"
+#include "policy/model/rule_traits.h"
 
 #include <concepts>
 
@@ -228,7 +229,7 @@ Node node_of(const model::Rule &rule)
 		.set("action", node_of(rule.action, rule.rejects))
 		.set("mode", node_of(rule.mode))
 		.set("expires", expiry_of(rule.expires_s))
-		.disabled(rule.expires_s == model::disabled_s)
+		.disabled(!is_enabled(rule))
 		.set("match", node_of(rule.match));
 	if (rule.strict_dns_binding && rule.match.dns_hostname)
 		fields.set("match_dns_binding", node_of(std::string("strict")));
@@ -294,7 +295,7 @@ Node node_of(const model::InboundRule &rule)
 		.list("to", rule.destinations)
 		.set("forward_to", rule.target)
 		.set("expires", expiry_of(rule.expires_s))
-		.disabled(rule.expires_s == model::disabled_s)
+		.disabled(!is_enabled(rule))
 		.node();
 }
 

@@ -25,11 +25,6 @@ namespace neuwerk::model {
 	return rule.match.is_internal;
 }
 
-[[nodiscard]] inline bool is_asymmetric(const Rule &rule)
-{
-	return rule.match.is_asymmetric;
-}
-
 [[nodiscard]] inline bool has_rejects(const Policy &policy)
 {
 	return policy.default_rejects ||

@@ -7,6 +7,12 @@
 
 namespace neuwerk::model {
 
+// It is false for a rule or an inbound rule with `enabled: false`. Expiry does not count.
+[[nodiscard]] bool is_enabled(const auto &rule)
+{
+	return rule.expires_s != disabled_s;
+}
+
 [[nodiscard]] inline bool intercepts(const Rule &rule)
 {
 	return rule.match.tls && rule.match.tls->mode == TlsMode::intercept;

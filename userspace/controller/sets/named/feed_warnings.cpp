@@ -2,6 +2,7 @@
 #include "controller/sets/named/feed_warnings.h"
 
 #include "base/text.h"
+#include "policy/model/rule_traits.h"
 
 #include <algorithm>
 
@@ -25,8 +26,7 @@ bool matches_anything(const EnforcedFeeds &enforced, const std::string &feed)
 
 bool is_enforced_deny(const model::Rule &rule)
 {
-	return rule.action == model::Action::deny && rule.mode == model::Mode::enforce &&
-	       rule.expires_s != model::disabled_s;
+	return rule.action == model::Action::deny && rule.mode == model::Mode::enforce && is_enabled(rule);
 }
 
 // A client that is missing from the sources of a group escapes the denies of that group.
@@ -60,7 +60,7 @@ std::vector<std::string> denials_by(const model::Policy &policy, const std::stri
 				denials.push_back(text("rule '", group.id, '/', rule.id, '\''));
 	}
 	for (const model::InboundRule &rule : policy.inbound)
-		if (rule.denies && rule.expires_s != model::disabled_s && has_feed(rule.source_sets))
+		if (rule.denies && is_enabled(rule) && has_feed(rule.source_sets))
 			denials.push_back(text("rule '", model::inbound_group_id, '/', rule.id, '\''));
 	return denials;
 }
