@@ -57,8 +57,8 @@ class Console(LiveTest):
         bodies = {path: self.browser.evaluate("fetch(arguments[0]).then((response) => response.ok && response.text())", path)
                   for path in paths}
         self.assertGreater(sum(map(bool, bodies.values())), 40)
-        self.assertEqual([problem for path, body in bodies.items() if body
-                          for problem in openapi.violations("GET", path, json.loads(body))], [])
+        problems = {problem for path, body in bodies.items() if body for problem in openapi.violations("GET", path, json.loads(body))}
+        self.assertEqual(problems, set())
 
     def test_all_pages_show_live_data_and_axe_finds_nothing(self):
         for path, text in PAGES.items():

@@ -1158,6 +1158,10 @@ export interface ListedClient {
 	group: string;
 	last_ms: number;
 	records: number;
+	/**
+	 * the node that saw the client last
+	 */
+	node: string;
 }
 export interface MemberConfig {
 	lines: string[];

@@ -18,7 +18,8 @@ constexpr std::string_view changes_schema = NW_ENVELOPE_SCHEMA R"("next": {"type
 "items": {"type": "array", "items": {"title": "Change", "type": "object", "properties": {"time": {"type": "string", "format": "date-time"},
 "time_ms": {"type": "integer"}, "id": {"type": "integer"}, "kind": {"type": "string", "enum": ["change", "login", "refusal"]},
 "node": {"type": "string"}, "author": {"type": "string"}, "sub": {"type": "string"}, "peer": {"type": "string"},
-"action": {"type": "string"}, "request": {"type": "string"}, "detail": {"type": "string"}, "status": {"type": "integer"}}}}}})";
+"action": {"type": "string"}, "request": {"type": "string"}, "detail": {"type": "string"}, "status": {"type": "integer"}}}}},
+"optional": ["next"]})";
 // clang-format on
 
 std::string short_text(std::string_view value)

@@ -17,7 +17,8 @@ namespace {
 // clang-format off
 constexpr std::string_view clients_schema = NW_ENVELOPE_SCHEMA R"("items": {"type": "array", "items": {"title": "ListedClient", "type": "object",
 "properties": {"address": {"type": "string"}, "label": {"type": "string"}, "workload": {"type": "string"},
-"group": {"type": "string"}, "last_ms": {"type": "integer"}, "records": {"type": "integer"}}}}}})";
+"group": {"type": "string"}, "last_ms": {"type": "integer"}, "records": {"type": "integer"},
+"node": {"type": "string", "description": "the node that saw the client last"}}}}}})";
 constexpr std::string_view talkers_schema = NW_ENVELOPE_SCHEMA R"("items": {"type": "array", "items": {"title": "Talker", "type": "object",
 "properties": {"address": {"type": "string"}, "label": {"type": "string"}, "bytes": {"type": "integer"}}}}}})";
 constexpr std::string_view client_schema = R"({"title": "Client", "type": "object", "properties": {"address": {"type": "string"},
