@@ -138,12 +138,13 @@ json::object responses_of(const Route &route, json::object &components)
 {
 	const Documentation &about = route.documentation;
 	json::object success{{"description", about.summary}};
-	if (!about.response.empty())
-		success["content"] =
-			content(about.response_type,
-				expand_schema(schema_of(about.response), SchemaUse::response, components));
-	else if (about.response_type != "application/json")
+	if (about.response_type != "application/json")
 		success["content"] = content(about.response_type, json::object{{"type", "string"}});
+	// A route can have both: a capture returns parts of its file, and then its totals as JSON.
+	const json::value schema = expand_schema(schema_of(about.response), SchemaUse::response, components);
+	if (!about.response.empty() && schema != json::value{{"type", "string"}})
+		success.emplace("content", json::object()).first->value().as_object()["application/json"] =
+			json::object{{"schema", schema}};
 	json::object responses;
 	responses[std::to_string(about.success)] = std::move(success);
 	add_error(responses, "400", "The request is malformed, or a value is not acceptable");

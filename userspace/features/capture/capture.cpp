@@ -85,6 +85,7 @@ void Capture::add_routes(api::Routes &routes, api::Services &services)
 	add(api::Method::get, "/api/v1/captures/{id}", &Capture::read_capture,
 	    {.tag = "Diagnostics",
 	     .summary = "Read the next part of the pcapng file; at its end, the totals as JSON",
+	     .response = summary_schema,
 	     .response_type = pcapng_type,
 	     .query = {"offset", "node"}});
 	add(api::Method::erase, "/api/v1/captures/{id}", &Capture::stop_capture,
