@@ -60,11 +60,14 @@ add_library(nw_appliance_simulator STATIC
 	${control}/rule_editor.cpp
 	${control}/rule_obstacles.cpp
 	${controller}/config/config_dataplane.cpp
+	${controller}/config/config_idle.cpp
+	${controller}/config/config_key.cpp
 	${controller}/config/config_nat.cpp
 	${controller}/config/config_host_services.cpp
 	${controller}/config/config_page.cpp
 	${controller}/config/config_reader.cpp
 	${controller}/config/config_toml.cpp
+	${controller}/config/config_types.cpp
 	${controller}/host/address_conflicts.cpp
 	${controller}/host/data_port_state.cpp
 	${controller}/host/uplinks.cpp
