@@ -109,6 +109,8 @@ def render(root: Path, program: Path) -> dict[str, str]:
 
 def stale_files(root: Path) -> Iterator[str]:
     """Yields the files that lack the text of a declaration. This needs no build; tests/docs/schemas_test.py compares the rest."""
+    if not (root / PAGE).exists():
+        return
     sources = (path.read_text() for path in root.glob("userspace/**/*.cpp"))
     config = "".join(text for text in sources if "setting::" in text)
     page, policy = (root / PAGE).read_text(), (root / "userspace/policy/language/language.cpp").read_text()

@@ -217,6 +217,17 @@ class Tidy(unittest.TestCase):
         self.write_api(kind="integer")
         self.expect(f"{types}: older than docs/reference/openapi.json")
 
+    def test_the_config_page_and_the_policy_schema_follow_the_declarations(self):
+        self.write("userspace/base/keys.cpp", '// Declares keys.\n\t{"log.colour", setting::flag(), "Colours the lines of the log."},\n')
+        self.write("userspace/policy/language/language.cpp", '// Holds keys.\n\t{rule, "id", Absent::null, "The name of the rule."},\n')
+        self.write("docs/reference/config.md", "| `log.colour` | Colours the lines of the log. |\n")
+        self.write("docs/reference/policy.schema.json", '{"description": "The name of the rule."}')
+        self.assertNotIn("older than the declarations", self.tidy()[1])
+        self.change("userspace/base/keys.cpp", "log.colour", "log.color")
+        self.expect("docs/reference/config.md: older than the declarations")
+        self.change("userspace/policy/language/language.cpp", "The name", "The identifier")
+        self.expect("docs/reference/policy.schema.json: older than the declarations")
+
     def test_a_page_names_only_files_that_exist(self):
         self.write("docs/internals/life-of-a-packet.md", "first `bpf/gone.h`, then [there](gone.md)\n")
         self.expect("names `bpf/gone.h`")
