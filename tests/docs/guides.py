@@ -10,9 +10,8 @@ OWN_TEST = ("docs/start/", "docs/install/", "docs/cluster/", "docs/migrate/", "d
             "docs/policy/hostnames.md", "docs/policy/examples.md", "docs/policy/interception.md",
             "docs/operate/backup.md", "docs/operate/history.md", "docs/operate/monitoring.md",
             "docs/operate/terraform.md", "docs/operate/troubleshooting.md")
-# No test follows these guides, because their commands need a cloud account, a hypervisor or Docker.
-NO_TEST = ("docs/install/aws.md", "docs/install/azure.md", "docs/install/gcp.md", "docs/install/hypervisors.md",
-           "docs/start/container.md")
+# No test follows these guides, because their commands need a cloud account or a hypervisor.
+NO_TEST = ("docs/install/aws.md", "docs/install/azure.md", "docs/install/gcp.md", "docs/install/hypervisors.md")
 
 
 def with_commands() -> list[str]:

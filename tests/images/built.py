@@ -4,6 +4,7 @@ import os
 import re
 import shutil
 import subprocess
+from collections.abc import Sequence
 from pathlib import Path
 
 from lab.appliance import BINARIES, ROOT, measured
@@ -19,10 +20,10 @@ def run(*words: object) -> str:
     return done.stdout
 
 
-def made(name: str, *command: object, programs: str = "neuwerk*") -> Path:
-    """Returns the folder that `command` fills. It is rebuilt when a program or a packaging file is newer."""
+def made(name: str, *command: object, programs: str = "neuwerk*", sources: Sequence[str] = INPUTS) -> Path:
+    """Returns the folder that `command` fills. It is rebuilt when a program or a file of `sources` is newer."""
     folder = KEPT / name
-    inputs = [*BINARIES.glob(programs), *(path for each in INPUTS for path in [ROOT / each, *(ROOT / each).rglob("*")])]
+    inputs = [*BINARIES.glob(programs), *(path for each in sources for path in [ROOT / each, *(ROOT / each).rglob("*")])]
     done = folder / "done"
     if not done.exists() or done.stat().st_mtime < max(path.stat().st_mtime for path in inputs):
         shutil.rmtree(folder, ignore_errors=True)
@@ -58,3 +59,9 @@ def read_from_image(path: str, target: Path) -> Path:
 
 def debian_image() -> Path:
     return next(made("debian", ROOT / "vm-images/build", "--packages", "none", programs="none").glob("*.qcow2"))
+
+
+def docker_host(wanted: Sequence[str]) -> Path:
+    """Returns the folder with root.raw and vmlinuz of a Debian 13 that has the packages `wanted`."""
+    script = "tests/images/build_docker_host"
+    return made("+".join(["trixie", *wanted]), ROOT / script, *wanted, programs="none", sources=[script])

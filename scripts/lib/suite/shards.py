@@ -106,6 +106,7 @@ SHARDS = [
     Stage("soak-fabric-loss", Soak(["fabric_state"], environment={"NW_CASES": "Loss.*", "NW_LOSS_SECONDS": "540"}), 10, FABRIC),
     Stage("images-packages", images("images_debian_packages", "images_packages"), 10, PACKAGING),
     Stage("images-portable", images("images_archive", "images_container"), 4, (*PACKAGING, "userspace/controller/supervision/")),
+    Stage("images-docker", images("images_docker"), 8, (*PACKAGING, "docs/start/container.md")),
     Stage("images-appliance", images("images_single"), 10, PACKAGING),
     Stage("images-cluster", images("images_cluster"), 8, PACKAGING),
     Stage("images-formats", images("images_formats", "images_same_bytes"), 8, PACKAGING),
