@@ -48,7 +48,7 @@
 	X(dropped_ip_options,      drop,     "the packet uses source routing, or has invalid options or extension headers")     \
 	X(dropped_blocked,         drop,     "a temporary block covers the source or destination")                              \
 	X(dropped_other_resolver,  drop,     "the packet bypasses the DNS proxy, which dns.close forbids")                      \
-	X(denied_by_server_name,   drop,     "the rule is strict, and the TLS server name did not resolve to this address")   \
+	X(denied_by_server_name,   drop,     "the hostname rules deny the TLS or QUIC server name of this flow")              \
 	X(passed_to_proxy,         slow,     "the proxy reads this connection and applies the TLS and HTTP rules")              \
 	X(held_for_tls,            slow,     "the poller holds the packet until a TLS rule or the Host check has decided")      \
 	X(dropped_no_proxy,        drop,     "a TLS or HTTP rule applies, and the proxy or its CA is not available")            \
