@@ -203,7 +203,9 @@ class FormerRouter(LiveTest):
 
         # At boot the unit does what neuwerkd does.
         self.gate.run("ip", "rule", "del", "pref", "1002", check=True)
-        self.assertEqual(self.passes(), APPLIANCE, "only the rule was in the way")
+        self.assertIsNone(self.passes(), "the IPsec policy blocks forwarding without the rule")
+        self.gate.run("ip", "xfrm", "policy", "flush", check=True)
+        self.assertEqual(self.passes(), APPLIANCE, "only the rule and the IPsec policy were in the way")
         for command in re.findall(r"^ExecStart=-(.*)$", (ROOT / "userspace/packaging/neuwerk-closed.service").read_text(),
                                   re.MULTILINE):
             self.gate.run(*shlex.split(command))
