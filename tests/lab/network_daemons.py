@@ -20,7 +20,7 @@ def addresses_of(host: Host, interface: str) -> set[str]:
 def enable_ipv6(host: Host, *interfaces: str) -> None:
     """Link-local addresses are usable at once."""
     host.run("sysctl", "-w", "net.ipv6.conf.all.accept_dad=0", *(f"net.ipv6.conf.{name}.accept_dad=0" for name in interfaces),
-             *(f"net.ipv6.conf.{name}.disable_ipv6=0" for name in interfaces), check=True)
+             *(f"net.ipv6.conf.{name}.disable_ipv6=0" for name in ("lo", *interfaces)), check=True)
 
 
 class Daemon(Process):

@@ -5,7 +5,7 @@ from lab.hosts import FAR
 from lab.service import NAME, ServiceTest, intercept
 
 FIREWALL = """table inet filter {
-    chain input { type filter hook input priority 0; policy drop; iif lo accept; ct state established accept; tcp dport 3128-3129 accept; }
+    chain input { type filter hook input priority 0; policy drop; iif lo accept; meta l4proto ipv6-icmp accept; ct state established accept; tcp dport 3128-3129 accept; }
 }"""
 
 

@@ -85,10 +85,10 @@ void Dns::follow_addresses()
 			context_.notify.take_sockets(),
 			[this](const std::vector<int> &sockets) { context_.notify.keep_sockets(sockets); }};
 	});
-	maintenance_->start();
+	const bool is_maintained = maintenance_->start();
 	const Result<> changed = policy_.controller().resolvers_changed(std::move(addresses.resolvers));
 	context_.startup.pending.report("dns", changed);
-	needs_retry_ = !changed || !server_.listeners();
+	needs_retry_ = !is_maintained || !changed || !server_.listeners();
 }
 
 void Dns::stop()

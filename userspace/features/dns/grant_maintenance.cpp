@@ -95,14 +95,15 @@ void GrantMaintenance::restore()
 	grants_.adopt(std::move(saved), restored_timeout);
 }
 
-void GrantMaintenance::start()
+bool GrantMaintenance::start()
 {
 	if (!grants_.policy())
-		return;
+		return false;
 	std::call_once(started_, [this] {
 		note_saved(journal_.save(grants_, false));
 		thread_ = std::jthread([this](const std::stop_token &stop) { run(stop); });
 	});
+	return true;
 }
 
 void GrantMaintenance::stop()

@@ -25,8 +25,8 @@ public:
 
 	void restore(); // loads the saved grants, which then wait for the first policy
 	// Does nothing before the first policy, because a snapshot would lack the restored grants. Call it
-	// periodically.
-	void start();
+	// again while it returns false.
+	[[nodiscard]] bool start();
 	void stop();
 	// Appends new and extended grants to the journal, and queues this node's own for sharing.
 	void flush_updates();

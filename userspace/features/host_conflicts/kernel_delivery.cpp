@@ -2,6 +2,7 @@
 #include "features/host_conflicts/kernel_delivery.h"
 
 #include "base/address.h"
+#include "base/files.h"
 #include "base/text.h"
 #include "controller/host/uplinks.h"
 #include "dataplane/routing/own_rules.h"
@@ -38,6 +39,12 @@ bool would_forward(routing::Packet packet)
 	const bool forwards_tcp = fate_of(packet) == RTN_UNICAST;
 	packet.protocol = IPPROTO_UDP;
 	return forwards_tcp || fate_of(packet) == RTN_UNICAST;
+}
+
+// The proxy's local route needs IPv6 on the loopback interface.
+bool lacks_ipv6_loopback()
+{
+	return SystemFiles().read("/proc/sys/net/ipv6/conf/lo/disable_ipv6").value_or("").starts_with('1');
 }
 
 } // namespace
@@ -88,8 +95,11 @@ void KernelDelivery::check_inside(const DataPortState &port, IpFamily family, Ro
 			.push_back(reply_fault(port, clients.front()));
 	else if (is_steering() &&
 		 holds_for_all([](const routing::Packet &client) { return fate_of(client) != RTN_LOCAL; }))
-		findings.faults.push_back(text("the kernel does not deliver connections from ",
-					       port.interface, " to the proxy: ", obstacle(port)));
+		findings.faults.push_back(text(
+			"the kernel does not deliver connections from ", port.interface, " to the proxy: ",
+			family == IpFamily::ipv6 && lacks_ipv6_loopback()
+				? "set net.ipv6.conf.lo.disable_ipv6 to 0, and restart neuwerkd"
+				: obstacle(port)));
 }
 
 void KernelDelivery::check_uplink(const DataPortState &uplink, const Address &server,
