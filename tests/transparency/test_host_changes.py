@@ -104,7 +104,9 @@ class Generic(ServiceTest):
         causes = [CHANGES[name].cause for name in self.active if CHANGES[name].cause and CHANGES[name].cause in said]
         different = {probe: (seen, control[probe]) for probe, seen in ours.items() if seen != control[probe]}
         if not different:
-            return f"not ready, although all traffic flows: {said}" if status != 200 and all(ours.values()) else None
+            # The throw route takes only the test's server off the second line, so a fault of that line remains for others.
+            is_false_alarm = status != 200 and all(ours.values()) and not ("a throw route" in self.active and "rp_filter" in causes)
+            return f"not ready, although all traffic flows: {said}" if is_false_alarm else None
         if not causes or (any(seen for seen, _ in different.values()) and "fwmark 0x7" not in causes):
             return f"(ours, masquerade's): {different}; /ready {status}: {said}"
         self.explained_count += 1
