@@ -106,16 +106,17 @@ SHARDS = [
     Stage("soak-fabric-loss", Soak(["fabric_state"], environment={"NW_CASES": "Loss.*", "NW_LOSS_SECONDS": "540"}), 10, FABRIC),
     Stage("images-packages", images("images_debian_packages", "images_packages"), 10, PACKAGING),
     Stage("images-portable", images("images_archive", "images_container"), 4, (*PACKAGING, "userspace/controller/supervision/")),
-    Stage("images-docker", images("images_docker"), 8, (*PACKAGING, "docs/start/container.md")),
     Stage("images-appliance", images("images_single"), 10, PACKAGING),
     Stage("images-cluster", images("images_cluster"), 8, PACKAGING),
     Stage("images-formats", images("images_formats", "images_same_bytes"), 8, PACKAGING),
     *(Stage(f"images-platforms-{part}", images("images_platforms", part=f"{part}/2"), 10, (*PACKAGING, "userspace/dataplane/publish/"))
       for part in (1, 2)),
 ]
-# No CI run has the time for a build for arm64, or for soak-availability, soak-cluster and soak-fabric-loss at their full length.
+# No CI run has the time for a build for arm64, for Docker in an emulator, or for soak-availability,
+# soak-cluster and soak-fabric-loss at their full length.
 ENDURANCE = [
     Stage("arm64", images("images_arm64"), 30),
+    Stage("docker", images("images_docker"), 20),
     Stage("endurance-availability", Soak(["pair_availability"]), 33, is_idle=True),
     Stage("endurance-cluster", Soak(["e2e_cluster_random_faults"]), 35, is_idle=True),
     Stage("endurance-fabric", Soak(["fabric_state"], environment={"NW_CASES": "Loss.*"}), 62, is_idle=True),
