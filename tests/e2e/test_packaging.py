@@ -13,7 +13,7 @@ PROGRAMS = ["sbin/neuwerkd", "sbin/neuwerk-dataplane", "sbin/neuwerk-proxy", "bi
 UNIT_DIRECTORY = "lib/systemd/system"
 # These paths exist only on a running appliance, or after its administrator has created them.
 OF_A_RUNNING_HOST = re.compile(r"/(dev|proc|sys|run|etc/neuwerk|etc/keepalived|var/log|var/lib/neuwerk|tmp|api|ready)(/|$)")
-A_PATH = re.compile(r"(?<![\w./:~$}@-])/(?:[\w.@+-]+/)+[\w.@+-]+")
+A_PATH = re.compile(r"(?<![\w./:~$}>@-])/(?:[\w.@+-]+/)+[\w.@+-]+")
 
 
 def files_below(directory: Path) -> set[str]:
