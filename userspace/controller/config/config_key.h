@@ -88,6 +88,7 @@ namespace setting {
 [[nodiscard]] KeyValue choice(const std::vector<std::string> &names);
 
 template <typename Value, typename Parse>
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a function must decay to a pointer to be captured
 [[nodiscard]] KeyValue parsed(Value &out, std::string words, Parse parse)
 {
 	return string(std::move(words)).parsed_by([&out, parse](const std::string &written) {
