@@ -12,7 +12,7 @@ struct IntegrationHandlers : HandlerFixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(IntegrationHandlers, "what was refused did nothing and is judged anew")
+TEST_CASE_FIXTURE(IntegrationHandlers, "a refused request has no effect and is evaluated again")
 {
 	constexpr std::string_view all = "/api/v1/integrations", one = "/api/v1/integrations/{name}";
 	constexpr std::string_view prod =
