@@ -3,8 +3,8 @@ if(NW_FUZZ)
 	return()
 endif()
 nw_test(fabric_simulator_test
-	SOURCES world.cpp duties_test.cpp events_test.cpp keys_test.cpp maps_test.cpp scale_test.cpp security_test.cpp
-	LINK nw_fabric OpenSSL::Crypto)
+	SOURCES world.cpp duties_test.cpp events_test.cpp grants_test.cpp keys_test.cpp maps_test.cpp scale_test.cpp security_test.cpp
+	LINK nw_fabric nw_names OpenSSL::Crypto)
 
 add_executable(nw_fabric_member member.cpp)
 nw_precompiled(nw_fabric_member nw_headers)

@@ -35,6 +35,11 @@ struct Machine final : Host, Listener {
 	void send(const Route &route, std::string frame) override;
 	void on_notice(const Notice &notice) override;
 	void on_event(const Event &event) override;
+	void on_direct(NodeId from, std::string_view message) override
+	{
+		if (direct_handler)
+			direct_handler(from, message);
+	}
 	[[nodiscard]] bool may_emit(std::string_view topic, std::string_view public_key) const override;
 
 	World &world;
@@ -43,6 +48,7 @@ struct Machine final : Host, Listener {
 	std::optional<Fabric> fabric;
 	// Gets the frames of a machine that runs no fabric.
 	std::function<void(const Route &, std::string_view)> impostor;
+	std::function<void(NodeId, std::string_view)> direct_handler;
 	std::int64_t clock_error_ms = 0;
 	Instant paused_until;
 	int side = 0; // of a split

@@ -21,7 +21,9 @@ class Rotation(unittest.TestCase):
         upstream = self.enterContext(contextlib.closing(Upstream(pair.internet)))
         self.addCleanup(Origin(pair.internet, HTTP).close)
         address = upstream.add(NAME)
+        eventually(lambda: 'dns_grant_members{state="declined"} 1' in pair.first.http("/metrics")[1], "the active node knows the standby")
         exchange(pair.client, query(NAME))
+        self.assertIn("\ndns_grant_waits_total 0\n", pair.first.http("/metrics")[1])
         connection = self.enterContext(pair.client.connect((address, HTTP)))
         self.assertEqual(request(connection)[0], 200)
 
@@ -34,6 +36,7 @@ class Rotation(unittest.TestCase):
         self.assertLess(len(granted()), 2 * len(addresses))
         pair.first.ctl("pair", "handover")
         pair.await_active(pair.second)
+        eventually(lambda: 'dns_grant_members{state="awaited"} 1' in pair.first.http("/metrics")[1], "the standby waits for the active node")
         pair.second.apply(document(rule("mail", "deny", dst_ports=[25]), SITE))
         self.assertEqual(request(connection)[0], 200)
 

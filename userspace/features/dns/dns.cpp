@@ -29,7 +29,8 @@ const ConfigSection Dns::config_section{dns_keys, [](const Config &config) {
 Dns::Dns(Context &context, PolicyComponent &policy, AddressSets &sets, FabricNode &fabric)
     : context_(context), policy_(policy), sets_(sets), fabric_(fabric),
       config_(context.config.of<DnsConfig>()),
-      sharing_(fabric.links(), config_.fabric, context.config.gossip.zone), server_(context.config)
+      sharing_(fabric.links(), config_.fabric, context.config.gossip.zone), zone_(context, fabric),
+      server_(context.config)
 {
 	if (!is_on())
 		return;
@@ -66,7 +67,7 @@ void Dns::restore()
 					       config_.idle_s, config_.refresh_s, config_.sweep_period_s,
 					       std::bind_front(open_contacts, memory)});
 	if (is_on())
-		maintenance_.emplace(context_, *grants_, sharing_, server_).restore();
+		maintenance_.emplace(context_, *grants_, sharing_, zone_, server_).restore();
 	else if (!context_.notify.take_sockets().empty())
 		context_.notify.keep_sockets({});
 	// This cannot fail, because no policy is published yet.
@@ -83,7 +84,8 @@ void Dns::follow_addresses()
 			context_.events,
 			[this] { maintenance_->flush_updates(); },
 			context_.notify.take_sockets(),
-			[this](const std::vector<int> &sockets) { context_.notify.keep_sockets(sockets); }};
+			[this](const std::vector<int> &sockets) { context_.notify.keep_sockets(sockets); },
+			&zone_};
 	});
 	const bool is_maintained = maintenance_->start();
 	const Result<> changed = policy_.controller().resolvers_changed(std::move(addresses.resolvers));
@@ -94,6 +96,7 @@ void Dns::follow_addresses()
 void Dns::stop()
 {
 	server_.stop();
+	zone_.stop();
 	if (maintenance_)
 		maintenance_->stop();
 }
@@ -151,12 +154,9 @@ void Dns::import_grants(std::string_view encoded)
 {
 	if (!grants_ || !is_on() || encoded.empty())
 		return;
-	std::vector<names::Grant> received;
-	while (const auto grant = names::decode(encoded)) {
-		received.push_back(grant->shifted(grants_->now_s()));
-		received.back().used_s =
-			grants_->now_s(); // Its flow is about to arrive, so it is evicted last.
-	}
+	std::vector<names::Grant> received = names::decode_all(encoded, grants_->now_s());
+	for (names::Grant &grant : received)
+		grant.used_s = grants_->now_s(); // Its flow is about to arrive, so it is evicted last.
 	grants_->adopt(std::move(received), GrantSharing::policy_timeout);
 }
 
@@ -176,6 +176,9 @@ void Dns::add_checks(Checks &checks) const
 			check.detail += ", so hostname rules open no addresses on this node";
 	} else if (const auto listeners = server_.listeners()) {
 		check.detail = "serving " + *listeners;
+		check.ok = !active || !zone_.is_joining();
+		if (!check.ok)
+			check.detail += "; fetching the grants of the other gateways";
 		for (const std::string &warning : maintenance_->warnings()) {
 			check.is_warning = true;
 			check.detail += "; " + warning;
@@ -195,10 +198,13 @@ void Dns::add_checks(Checks &checks) const
 
 void Dns::add_metrics(MetricsPage &page) const
 {
-	add_dns_metrics(page, counts(), grants_ ? grants_->counts() : names::Grants::Counts());
-	if (context_.startup.is_serving && fabric_.has_any())
-		page.counter("dns_shared_grants_refused_total", sharing_.refused_count(),
-			     "Batches of grants without an accepted signer");
+	const names::Counts now = counts();
+	add_dns_metrics(page, now, grants_ ? grants_->counts() : names::Grants::Counts());
+	if (!context_.startup.is_serving || !fabric_.has_any())
+		return;
+	page.counter("dns_shared_grants_refused_total", sharing_.refused_count(),
+		     "Batches of grants without an accepted signer");
+	add_zone_metrics(page, now.zone_waits, zone_);
 }
 
 } // namespace neuwerk::daemon

@@ -40,6 +40,10 @@ public:
 	// differ.
 	void export_grants(const Address &address, std::string &out) const;
 	void import_grants(std::string_view encoded);
+	void set_standby(bool is_standby) // as in ZoneGateways
+	{
+		zone_.set_standby(is_standby);
+	}
 
 	[[nodiscard]] bool is_on() const override;
 	[[nodiscard]] std::shared_ptr<const names::GrantPolicy> active_rules() const override;
@@ -62,6 +66,7 @@ private:
 	const DnsConfig &config_;
 	std::optional<names::Grants> grants_; // from the phase `restore` on
 	GrantSharing sharing_;
+	ZoneGateways zone_;
 	DnsServer server_;
 	HostWatch address_watch_;
 	bool needs_retry_ = true;                     // of follow_addresses()

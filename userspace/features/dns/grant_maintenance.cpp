@@ -2,6 +2,8 @@
 #include "features/dns/grant_maintenance.h"
 
 #include "base/log.h"
+#include "base/printable.h"
+#include "base/text.h"
 #include "controller/component/context.h"
 #include "controller/policy/enforcer.h"
 #include "base/netlink/netlink.h"
@@ -20,6 +22,8 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration exchange_period = 100ms, refresh_period = 500ms, eviction_warning_time = 10min;
+// While all members get the grants of answers directly, fewer batches spare them the signature checks.
+constexpr Duration relaxed_send_period = 1s;
 constexpr std::size_t refreshes_per_period = 50;
 constexpr Duration restored_timeout = 60s; // The store may hold a newer policy that allows a restored grant.
 
@@ -62,9 +66,9 @@ std::int64_t wall_lead_s(const Context &context)
 }
 
 GrantMaintenance::GrantMaintenance(const Context &context, names::Grants &grants, GrantSharing &sharing,
-				   DnsServer &server)
+				   ZoneGateways &zone, DnsServer &server)
     : context_(context), memory_(context.enforcer.shared_memory()), grants_(grants), sharing_(sharing),
-      server_(server),
+      zone_(zone), server_(server),
       journal_({context.files, context.config.paths.run, context.config.paths.state,
 		names::boot_id_of(context.files), [&context] { return wall_lead_s(context); }})
 {
@@ -101,6 +105,7 @@ bool GrantMaintenance::start()
 		return false;
 	std::call_once(started_, [this] {
 		note_saved(journal_.save(grants_, false));
+		zone_.start(grants_);
 		thread_ = std::jthread([this](const std::stop_token &stop) { run(stop); });
 	});
 	return true;
@@ -115,8 +120,14 @@ void GrantMaintenance::stop()
 std::vector<std::string> GrantMaintenance::warnings() const
 {
 	const std::string problems = server_.upstream_problems().value_or("");
+	std::string slow;
+	for (const std::string &name : zone_.member_names(ZoneGateways::State::slow))
+		slow += text(slow.empty() ? "DNS answers do not wait for these slow or unreachable members, "
+					    "so a first packet through them may be denied: "
+					  : ", ",
+			     printable(name));
 	const std::lock_guard lock(mutex_);
-	std::vector all{problems, file_fault_, eviction_warning_, sharing_.warning()};
+	std::vector all{problems, file_fault_, eviction_warning_, sharing_.warning(), slow};
 	std::erase(all, "");
 	return all;
 }
@@ -167,7 +178,7 @@ void GrantMaintenance::run(const std::stop_token &stop)
 	const auto &config = context_.config.of<DnsConfig>();
 	std::condition_variable_any timer;
 	const Duration sweep_period = std::chrono::seconds(config.sweep_period_s);
-	Instant refresh_due{}, sweep_due = context_.clock.now() + sweep_period;
+	Instant refresh_due{}, send_due{}, sweep_due = context_.clock.now() + sweep_period;
 	for (bool is_last = false; !is_last;) {
 		std::unique_lock lock(mutex_);
 		timer.wait_for(lock, stop, config.fabric.empty() ? refresh_period : exchange_period,
@@ -175,7 +186,11 @@ void GrantMaintenance::run(const std::stop_token &stop)
 		lock.unlock();
 		is_last = stop.stop_requested();
 		flush_updates();
-		sharing_.exchange(grants_, wall_lead_s(context_));
+		sharing_.receive(grants_, wall_lead_s(context_));
+		if (is_last || !zone_.reaches_all() || context_.clock.now() >= send_due) {
+			send_due = context_.clock.now() + relaxed_send_period;
+			sharing_.send_queued(grants_.now_s(), wall_lead_s(context_));
+		}
 		flush_updates(); // saves the received grants
 		if (context_.clock.now() >= refresh_due) {
 			refresh_due = context_.clock.now() + refresh_period;

@@ -5,6 +5,7 @@
 #include "features/dns/grant_sharing.h"
 #include "features/dns/proxy/journal.h"
 #include "features/dns/server.h"
+#include "features/dns/zone_gateways.h"
 
 namespace neuwerk::daemon {
 
@@ -21,7 +22,7 @@ struct Context;
 class GrantMaintenance {
 public:
 	GrantMaintenance(const Context &context, names::Grants &grants, GrantSharing &sharing,
-			 DnsServer &server);
+			 ZoneGateways &zone, DnsServer &server);
 
 	void restore(); // loads the saved grants, which then wait for the first policy
 	// Does nothing before the first policy, because a snapshot would lack the restored grants. Call it
@@ -41,6 +42,7 @@ private:
 	const dataplane::SharedMemory memory_;
 	names::Grants &grants_;
 	GrantSharing &sharing_;
+	ZoneGateways &zone_;
 	DnsServer &server_;
 	names::Journal journal_;
 

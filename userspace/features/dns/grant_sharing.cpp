@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::string_view grants_label = "neuwerk fabric 1 grants";
 constexpr std::size_t signer_bytes = 32, signature_bytes = 64, batch_key_bytes = 16;
-constexpr std::size_t batch_limit_bytes = 15 << 10, batches_per_exchange = 16;
+constexpr std::size_t batch_limit_bytes = 15 << 10, batches_per_call = 160;
 constexpr std::size_t unread_limit_bytes = 64 << 20, read_at_once_count = 512;
 
 } // namespace
@@ -48,7 +48,7 @@ void GrantSharing::on_batch(const std::string &batch)
 	unread_.push_back(batch);
 }
 
-void GrantSharing::exchange(names::Grants &grants, std::int64_t lead_s)
+void GrantSharing::receive(names::Grants &grants, std::int64_t lead_s)
 {
 	if (fabric_.empty() || !links_.find(fabric_))
 		return;
@@ -60,7 +60,6 @@ void GrantSharing::exchange(names::Grants &grants, std::int64_t lead_s)
 				received.push_back(grant->shifted(-lead_s));
 	if (!received.empty())
 		grants.adopt(std::move(received), policy_timeout);
-	send_queued(now_s, lead_s);
 }
 
 // Takes the newest batches first.
@@ -100,7 +99,9 @@ std::string GrantSharing::warning()
 // Grants that the fabric does not accept now stay queued. A grant that fits in no batch is dropped.
 void GrantSharing::send_queued(std::int64_t now_s, std::int64_t lead_s)
 {
-	for (std::size_t round = 0; round < batches_per_exchange; round++) {
+	if (fabric_.empty() || !links_.find(fabric_))
+		return;
+	for (std::size_t round = 0; round < batches_per_call; round++) {
 		std::string batch;
 		std::int64_t until_s = now_s + 1;
 		std::unique_lock lock(mutex_);

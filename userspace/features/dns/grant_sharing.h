@@ -9,7 +9,7 @@ namespace neuwerk::daemon {
 
 class Links;
 
-// Safe from every thread, but only one may call exchange().
+// Safe from every thread, but only one may call receive() and send_queued().
 class GrantSharing {
 public:
 	static constexpr std::size_t unsent_limit_count = 1 << 16;
@@ -20,8 +20,9 @@ public:
 	GrantSharing(Links &links, std::string fabric, const std::string &zone);
 
 	void enqueue(std::span<const names::Grant> grants);
-	// Adopts the received grants, and sends the queued ones. `lead_s` converts their times to Unix time.
-	void exchange(names::Grants &grants, std::int64_t lead_s);
+	// `lead_s` converts the times of grants to Unix time.
+	void receive(names::Grants &grants, std::int64_t lead_s);
+	void send_queued(std::int64_t now_s, std::int64_t lead_s);
 	// Counts the batches without a valid signature of an accepted signer.
 	[[nodiscard]] std::uint64_t refused_count() const
 	{
@@ -33,7 +34,6 @@ public:
 private:
 	void on_batch(const std::string &batch);
 	[[nodiscard]] std::vector<std::string> take_verified();
-	void send_queued(std::int64_t now_s, std::int64_t lead_s);
 	[[nodiscard]] Result<> send(const std::string &grants, Duration lifetime);
 
 	Links &links_;

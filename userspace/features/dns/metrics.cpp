@@ -2,6 +2,7 @@
 #include "features/dns/views.h"
 
 #include "controller/component/metrics_page.h"
+#include "features/dns/zone_gateways.h"
 
 #include <algorithm>
 
@@ -76,6 +77,21 @@ void add_dns_metrics(MetricsPage &page, names::Counts now, names::Grants::Counts
 	page.counter("dp_dns_grants_carried_total", granted.carried, "Grants that a new policy has kept.");
 	page.counter("dp_dns_grants_evicted_total", granted.evicted,
 		     "Grants that were evicted before they expired.");
+}
+
+void add_zone_metrics(MetricsPage &page, const names::WaitCounts &waits, const ZoneGateways &zone)
+{
+	page.counter("dns_grant_waits_total", waits.waited, "Answers that waited for the other gateways.");
+	page.family("dns_grant_wait_seconds_total", MetricType::counter, "Time that these answers waited.");
+	page.add(waits.time_sum_s);
+	page.counter("dns_grant_wait_timeouts_total", waits.unconfirmed,
+		     "Answers that left although a gateway had not confirmed their grants.");
+	page.family("dns_grant_members", MetricType::gauge,
+		    "Other members of the zone, by whether answers wait.");
+	using enum ZoneGateways::State;
+	for (const auto &[state, name] :
+	     {std::pair(awaited, "awaited"), {slow, "slow"}, {declined, "declined"}})
+		page.add(static_cast<double>(zone.member_names(state).size()), {{"state", name}});
 }
 
 } // namespace neuwerk::daemon

@@ -3,6 +3,7 @@
 
 #include "controller/host/floating_addresses.h"
 #include "controller/modes/leaderless/leaderless_node.h"
+#include "features/dns/dns.h"
 #include "features/pair/pair_setup.h"
 
 namespace neuwerk::daemon {
@@ -31,7 +32,7 @@ const ConfigSection Pair::config_section{pair_keys, check_pair};
 Pair::Pair(Context &context, PolicyComponent &policy, FabricNode &fabric, LeaderlessNode &leaderless,
 	   Dns &dns, Status &status)
     : context_(context), config_(context.config.of<PairConfig>()), policy_(policy.controller()),
-      fabric_(fabric), leaderless_(leaderless),
+      fabric_(fabric), leaderless_(leaderless), dns_(dns),
       has_takeover_check_(fabric.has_any() && admits_vrrp(context.config.dataplane)),
       relay_(context, fabric, dns), election_(context, policy_, status.monitor())
 {
@@ -41,6 +42,7 @@ Pair::Pair(Context &context, PolicyComponent &policy, FabricNode &fabric, Leader
 	const auto settings = common_settings(context.config);
 	own_.mutable_settings()->insert(settings.begin(), settings.end());
 	leaderless_.set_pair_role(config_.node == 1, false);
+	dns_.set_standby(true);
 }
 
 Result<> Pair::start(Phase phase)
@@ -102,6 +104,7 @@ void Pair::update_state()
 	if (own_.is_active() != was_active) {
 		log::info(was_active ? "pair: this node is the standby" : "pair: this node is active");
 		leaderless_.set_pair_role(config_.node == 1, own_.is_active());
+		dns_.set_standby(!own_.is_active());
 	}
 	// An older keepalived.conf follows /ready/dataplane instead of the priority.
 	const bool is_eligible =

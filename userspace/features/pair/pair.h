@@ -42,6 +42,7 @@ private:
 	const PolicyController &policy_;
 	FabricNode &fabric_;
 	LeaderlessNode &leaderless_;
+	Dns &dns_;
 	const bool has_takeover_check_;
 	FlowRelay relay_;
 	std::mutex maintenance_mutex_; // for its file

@@ -74,6 +74,22 @@ void DirectMessages::add_handler(Message::KindCase kind, Handler handler, std::s
 	handlers_.emplace(kind, Registration{std::move(handler), own_thread_count});
 }
 
+std::uint64_t DirectMessages::add_response_handler(ResponseHandler handler)
+{
+	response_handlers_.emplace(++last_id_, std::move(handler));
+	return last_id_;
+}
+
+void DirectMessages::send(const Link &link, std::vector<fabric::NodeId> members, const Message &message)
+{
+	link.post([&handler = response_handlers_.at(message.id()), members = std::move(members),
+		   bytes = message.SerializeAsString()](fabric::Fabric &own) {
+		for (const fabric::NodeId member : members)
+			if (const auto sent = own.send_direct(member, bytes); !sent)
+				handler(member, response_of(tl::unexpected(sent.error())));
+	});
+}
+
 void DirectMessages::start()
 {
 	shared_workers_ = std::make_shared<Workers>(1);
@@ -148,6 +164,8 @@ DirectMessages::Responses DirectMessages::request(const Link &link,
 
 void DirectMessages::complete(const Link &link, fabric::NodeId from, const Message &response)
 {
+	if (const auto handler = response_handlers_.find(response.id()); handler != response_handlers_.end())
+		return handler->second(from, response.answer());
 	const std::lock_guard lock(mutex_);
 	const auto found = pending_.find(response.id());
 	if (found == pending_.end() || &found->second->link != &link)

@@ -217,6 +217,14 @@ Result<std::shared_ptr<fabric::Service>> Link::service() const
 	return service_;
 }
 
+// A copy of service_ could be the last one, and its destructor would wait for the fabric's thread.
+void Link::post(std::function<void(Fabric &)> task) const
+{
+	const std::lock_guard lock(mutex_);
+	if (service_)
+		service_->post(std::move(task));
+}
+
 std::vector<fabric::Member> Link::members() const
 {
 	return call([](Fabric &member) { return Result<std::vector<fabric::Member>>(member.members()); })

@@ -76,6 +76,8 @@ public:
 	{
 		return service().and_then([&](const auto &running) { return running->call(task); });
 	}
+	// Never waits for the fabric's thread. The task is dropped while this node is no member.
+	void post(std::function<void(fabric::Fabric &)> task) const;
 	[[nodiscard]] std::vector<fabric::Member> members() const;
 	[[nodiscard]] View view() const;
 	// Returns true while the member is starting or fetching what it has missed.

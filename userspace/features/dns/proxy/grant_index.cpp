@@ -47,7 +47,9 @@ Result<> GrantIndex::bind(const Grants::Answered &answered, std::int64_t now_s)
 Result<bool> GrantIndex::record(Host &host, const Grants::Answered &answered, std::int64_t now_s)
 {
 	touch(host);
+	const std::size_t update_count = table_.updates.size();
 	bool is_new = aliases_.record(host, answered, now_s);
+	const bool has_new_alias = table_.updates.size() != update_count;
 	const std::string_view asked = answered.asked_target.empty() ? answered.name : answered.asked_target;
 	HostAddress entry{.address = {},
 			  .owner_hash = owner_hash_of(
@@ -64,7 +66,28 @@ Result<bool> GrantIndex::record(Host &host, const Grants::Answered &answered, st
 			return merged;
 		is_new |= *merged;
 	}
+	if (answered.undelivered && (!host.membership->sets.empty() || !host.membership->denials.empty()))
+		take_undelivered(host, answered, has_new_alias);
 	return is_new;
+}
+
+// A grant from another node is delivered too, because a third node may not have received it yet. The aliases
+// come first, because they decide which rules an address belongs to.
+void GrantIndex::take_undelivered(Host &host, const Grants::Answered &answered, bool has_new_alias)
+{
+	std::vector<Grant> &grants = *answered.undelivered;
+	const std::size_t first = grants.size();
+	for (const Address &address : answered.addresses)
+		if (const auto entry = std::ranges::find(host.addresses(), address, &HostAddress::address);
+		    entry != host.addresses().end() && !entry->is_delivered) {
+			entry->is_delivered = true;
+			grants.push_back(table_.grant_of(host, *entry));
+		}
+	const std::size_t first_alias = grants.size();
+	if (has_new_alias || first_alias != first)
+		for (const AliasTarget &target : host.targets())
+			grants.push_back(table_.grant_of(host, target));
+	std::ranges::rotate(std::span(grants).subspan(first), std::span(grants).subspan(first_alias).begin());
 }
 
 // These times may come from another clock, so none may exceed what an answer could give.
@@ -83,7 +106,7 @@ bool GrantIndex::adopt(const Grant &grant, std::int64_t now_s)
 	if (grant.target.empty()) {
 		eviction_.make_room(*host, {&grant.address, 1}, now_s);
 		(void)table_.merge(*host,
-				   {grant.address, grant.is_in_use, 0, answered_s,
+				   {grant.address, grant.is_in_use, false, 0, answered_s,
 				    std::min(grant.ttl_end_s, now_s + ttl_limit_s), until_s,
 				    std::max(grant.used_s, answered_s)},
 				   false);

@@ -58,6 +58,7 @@ private:
 	void touch(Host &host);
 	// Returns whether the answer was new to the host.
 	[[nodiscard]] Result<bool> record(Host &host, const Grants::Answered &answered, std::int64_t now_s);
+	void take_undelivered(Host &host, const Grants::Answered &answered, bool has_new_alias);
 	void spread(const Grants::Answered &answered, std::int64_t now_s);
 	[[nodiscard]] bool carry(const Host &old, model::GroupNumber group, bool is_update,
 				 const std::vector<Contact> *contacts);

@@ -123,6 +123,8 @@ public:
 		std::string_view asked_target = {}; // The client asked for this target of `name`.
 		std::uint32_t age_s = 0;            // of the aliases, in the cache
 		Receipt *receipt = nullptr;
+		// Receives the grants of this answer that this node has not yet delivered to its zone.
+		std::vector<Grant> *undelivered = nullptr;
 	};
 	// Packets to the addresses pass when it returns. Fails with conflict if another policy is active,
 	// with resource_exhausted, or with unavailable after bind_timeout.

@@ -5,7 +5,7 @@ namespace neuwerk::names {
 
 std::uint32_t owner_hash_of(std::string_view name)
 {
-	return static_cast<std::uint32_t>(std::hash<std::string_view>()(name)) >> 1 | 1;
+	return static_cast<std::uint32_t>(std::hash<std::string_view>()(name)) >> 2 | 1;
 }
 
 Host::Pointer Host::create(model::GroupNumber group, std::string_view name)

@@ -192,6 +192,7 @@ void HostTable::report(const Host &host, HostAddress &entry, bool is_own)
 	    updates.size() >= Grants::limit_count)
 		return;
 	entry.reported_s = entry.until_s;
+	entry.is_delivered = false;
 	updates.push_back(grant_of(host, entry));
 	updates.back().is_own = is_own;
 }

@@ -65,6 +65,14 @@ void encode(const Grant &grant, std::string &out)
 	add_wide_number(out, crc32c(std::string_view(out).substr(begin)), checksum_bytes);
 }
 
+std::vector<Grant> decode_all(std::string_view bytes, std::int64_t shift_s)
+{
+	std::vector<Grant> grants;
+	while (const auto grant = decode(bytes))
+		grants.push_back(grant->shifted(shift_s));
+	return grants;
+}
+
 std::optional<Grant> decode(std::string_view &bytes)
 {
 	if (bytes.size() < fixed_bytes)

@@ -15,6 +15,8 @@ namespace neuwerk::names {
 void encode(const Grant &grant, std::string &out);
 // Consumes one record. Returns nullopt at the end or for a damaged record.
 [[nodiscard]] std::optional<Grant> decode(std::string_view &bytes);
+[[nodiscard]] std::vector<Grant> decode_all(std::string_view bytes,
+					    std::int64_t shift_s); // see Grant::shifted
 
 [[nodiscard]] std::string boot_id_of(Files &files);
 

@@ -16,39 +16,6 @@
 
 namespace neuwerk::names {
 
-std::string describe_verdict(const NameRules &rules, const NameVerdict &verdict)
-{
-	if (!verdict.denies && verdict.rule == NW_NO_RULE)
-		return "allowed by default: the answer opens no address";
-	if (verdict.group == NW_NO_GROUP)
-		return "denied: the client is in no group";
-	const std::string_view group = rules.group_name(verdict.group);
-	if (verdict.rule == NW_NO_RULE)
-		return text("denied: no rule of group '", group, "' has this name");
-	return text(verdict.denies ? "denied" : "allowed", " by rule '",
-		    rules.rule_name(verdict.group, verdict.rule), "' of group '", group, '\'');
-}
-
-std::string rcode_name(std::size_t rcode)
-{
-	constexpr std::array rcodes{"NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED"};
-	return rcode < rcodes.size() ? rcodes[rcode] : text("RCODE", rcode);
-}
-
-bool Probe::is_allowed() const
-{
-	return verdict.is_allowed && reason != Reason::other_resolver && reason != Reason::protected_address;
-}
-
-std::string Probe::explanation() const
-{
-	if (!is_allowed() && !why.empty())
-		return why;
-	return text(describe_verdict(policy->rules, verdict),
-		    origin.empty() ? "" : ", as an alias target of ", origin, why.empty() ? "" : ", but ",
-		    why);
-}
-
 bool is_closed(const Settings &settings, std::string_view name)
 {
 	return std::ranges::any_of(settings.closed_names,
@@ -68,6 +35,7 @@ public:
 	const Dependencies deps;
 	Forwarder forwarder;
 	OptionalLookups optional_lookups{deps.settings};
+	HeldAnswers held{deps.wire, deps.zone, std::chrono::milliseconds(deps.settings.grant_wait_ms)};
 
 private:
 	struct Case : Admission::Decision { // a query that is being answered
@@ -86,10 +54,13 @@ private:
 	[[nodiscard]] Filter filter_for(std::string_view name);
 	void conclude(Forwarder::Outcome outcome);
 	void remember_denied_alias(const Case &asked, const Answer &answer);
+	[[nodiscard]] Result<> bind(const Case &asked, const Cache::Found &found,
+				    std::span<const Address> addresses, std::vector<Grant> *undelivered);
 	void deliver(Case &asked, const Cache::Found &found);
 	void deny(const Case &asked, Reason reason, std::string why);
 	void refuse(const Case &asked, Reason reason, Rcode rcode, const std::optional<ExtendedError> &error);
-	void send(const Case &asked, Reason reason, std::span<const Address> addresses = {});
+	void send(const Case &asked, Reason reason, std::span<const Address> addresses = {},
+		  Ticket ticket = 0);
 	void publish_answer(const Case &asked, Reason reason, std::span<const Address> addresses);
 	[[nodiscard]] Counts::Group &counts_of(model::GroupNumber group);
 	[[nodiscard]] Counts::Group &counts_of(const Forwarder::Waiter *waiter);
@@ -177,6 +148,7 @@ void Proxy::Core::probe(const Address &client, const Question &question, Client:
 void Proxy::Core::tick()
 {
 	forwarder.tick();
+	held.tick();
 	while (auto waiter = optional_lookups.take_due(deps.wire.now()))
 		conclude({waiter->query.key, {*waiter}, std::nullopt, false, {}});
 }
@@ -390,6 +362,24 @@ void Proxy::Core::conclude(Forwarder::Outcome outcome)
 		cache_.put(outcome.key, std::move(*outcome.answer), now);
 }
 
+// The connection behind a lookup is already on this node, so a lookup neither delivers grants nor leaves a
+// receipt that would keep a client's answer from doing so.
+Result<> Proxy::Core::bind(const Case &asked, const Cache::Found &found, std::span<const Address> addresses,
+			   std::vector<Grant> *undelivered)
+{
+	const Answer &answer = *found.answer;
+	if (asked.is_parent_zone || (addresses.empty() && answer.aliases.empty()))
+		return {};
+	const std::uint32_t ttl_s =
+		found.is_stale || answer.addresses.empty() ? own_ttl_s : answer.address_ttl_s - found.age_s;
+	const bool is_target = !asked.origin.empty();
+	const bool skips_zone = undelivered && asked.client.role != Client::Role::client;
+	const std::string_view name = asked.query.name;
+	return deps.grants.bind({*policy_, asked.verdict, is_target ? asked.origin : name, addresses, ttl_s,
+				 answer.aliases, is_target ? name : "", found.is_stale ? 0 : found.age_s,
+				 skips_zone ? nullptr : found.receipt, skips_zone ? nullptr : undelivered});
+}
+
 void Proxy::Core::deliver(Case &asked, const Cache::Found &found)
 {
 	const Answer &answer = *found.answer;
@@ -411,28 +401,19 @@ void Proxy::Core::deliver(Case &asked, const Cache::Found &found)
 				      : Reason::upstream_error;
 	if (asked.client.role == Client::Role::probe)
 		return end_probe(asked, reason, answer);
-	const std::uint32_t ttl_s =
-		found.is_stale || answer.addresses.empty() ? own_ttl_s : answer.address_ttl_s - found.age_s;
 	const bool is_routed = asked.query.type != type::aaaa || policy_->forwards_ipv6;
 	const auto addresses = std::span(answer.addresses).first(is_routed ? answer.addresses.size() : 0);
-	const auto bind = [&]() -> Result<> {
-		if (asked.is_parent_zone || (addresses.empty() && answer.aliases.empty()))
-			return {};
-		const bool is_target = !asked.origin.empty();
-		const std::string_view name = asked.query.name;
-		return deps.grants.bind({*policy_, asked.verdict, is_target ? asked.origin : name, addresses,
-					 ttl_s, answer.aliases, is_target ? name : "",
-					 found.is_stale ? 0 : found.age_s, found.receipt});
-	};
-	Result<> bound = bind();
+	std::vector<Grant> *undelivered = held.begin_answer();
+	Result<> bound = bind(asked, found, addresses, undelivered);
 	// The cache is not emptied under `answer`: a policy with other filters needs another query.
 	if (auto now = bound ? nullptr : deps.grants.policy();
 	    now && now != policy_ && now->filters_like(*policy_)) {
 		policy_ = std::move(now);
 		if (!evaluate(asked) || !check_aliases(asked, answer))
 			return;
-		bound = bind();
+		bound = bind(asked, found, addresses, undelivered);
 	}
+	const Ticket ticket = held.end_answer(addresses);
 	if (!bound)
 		return refuse(asked, Reason::not_granted, Rcode::servfail,
 			      {{ExtendedError::other, bound.error().what}});
@@ -448,7 +429,7 @@ void Proxy::Core::deliver(Case &asked, const Cache::Found &found)
 			admission_.expect_targets(alias);
 	counts_.nxdomain_upstream += answer.rcode == Rcode::nxdomain;
 	write_answer(reply_, asked.query, answer, {found.age_s, found.is_stale, asked.client.is_stream});
-	send(asked, reason, addresses);
+	send(asked, reason, addresses, ticket);
 }
 
 void Proxy::Core::deny(const Case &asked, Reason reason, std::string why)
@@ -502,12 +483,12 @@ void Proxy::Core::publish_answer(const Case &asked, Reason reason, std::span<con
 	});
 }
 
-void Proxy::Core::send(const Case &asked, Reason reason, std::span<const Address> addresses)
+void Proxy::Core::send(const Case &asked, Reason reason, std::span<const Address> addresses, Ticket ticket)
 {
 	if (policy_)
 		publish_answer(asked, reason, addresses);
 	counts_of(asked.verdict.group).queries.at(static_cast<std::size_t>(reason))++;
-	deps.wire.reply(asked.client, reply_);
+	held.reply(ticket, asked.client, reply_);
 }
 
 Counts::Group &Proxy::Core::counts_of(model::GroupNumber group)
@@ -529,6 +510,7 @@ Counts Proxy::Core::counts() const
 	Counts now = counts_;
 	now.cached = cache_.size();
 	now.waiting = forwarder.waiter_count();
+	now.zone_waits = held.counts();
 	for (std::size_t upstream = 0; upstream < deps.settings.upstreams.size(); upstream++) {
 		now.silent.push_back(forwarder.is_silent(upstream));
 		now.failing.push_back(forwarder.is_failing(upstream));
@@ -570,6 +552,11 @@ void Proxy::on_broken(ChannelId channel)
 	core_->forwarder.on_broken(channel);
 }
 
+void Proxy::on_delivered(Ticket ticket, bool is_confirmed)
+{
+	core_->held.on_delivered(ticket, is_confirmed);
+}
+
 void Proxy::tick()
 {
 	core_->tick();
@@ -577,12 +564,13 @@ void Proxy::tick()
 
 Instant Proxy::deadline() const
 {
-	return std::min(core_->forwarder.deadline(), core_->optional_lookups.deadline());
+	return std::min(
+		{core_->forwarder.deadline(), core_->optional_lookups.deadline(), core_->held.deadline()});
 }
 
 bool Proxy::is_idle() const
 {
-	return core_->forwarder.waiter_count() == 0;
+	return core_->forwarder.waiter_count() == 0 && core_->held.is_empty();
 }
 
 Counts Proxy::counts() const

@@ -7,6 +7,7 @@
 #pragma once
 
 #include "features/dns/proxy/grants.h"
+#include "features/dns/proxy/held_answers.h"
 #include "features/dns/proxy/settings.h"
 #include "features/dns/proxy/wire.h"
 #include "telemetry/events/dns_events.h"
@@ -48,6 +49,7 @@ struct Counts {
 	std::uint64_t nxdomain_policy = 0, nxdomain_upstream = 0, nxdomain_mismatch = 0;
 	std::uint64_t cache_hits = 0, stale_answers = 0, cached = 0, waiting = 0;
 	std::vector<bool> silent, failing; // of each upstream
+	WaitCounts zone_waits;
 };
 
 // Why a name is denied or allowed, for people.
@@ -77,6 +79,7 @@ public:
 		Grants &grants;
 		Wire &wire;
 		telemetry::EventFeed &events;
+		Zone *zone = nullptr;
 	};
 	explicit Proxy(Dependencies deps);
 	~Proxy();
@@ -93,6 +96,7 @@ public:
 		     std::uint16_t parent_port = 0);
 	void refresh(const Question &question); // from Grants::take_refreshes
 	void on_broken(ChannelId channel);
+	void on_delivered(Ticket ticket, bool is_confirmed); // from the listener of the Zone
 	void tick();
 	[[nodiscard]] Instant deadline() const;
 

@@ -106,7 +106,8 @@ struct World : Wire {
 		std::string message;
 	};
 
-	explicit World(Settings given = {}, std::size_t upstream_count = 1, bool has_table = true)
+	explicit World(Settings given = {}, std::size_t upstream_count = 1, bool has_table = true,
+		       Zone *zone = nullptr)
 	    : settings(std::move(given)), table(has_table ? 2 * NW_GRANT_SLOTS : 0)
 	{
 		settings.upstreams.resize(upstream_count);
@@ -114,7 +115,7 @@ struct World : Wire {
 			denials.push_back(text(denial.is_audited ? "audited " : "denied ", denial.name, ' ',
 					       denial.group, '/', denial.rule));
 		});
-		proxy.emplace(Proxy::Dependencies{settings, grants, *this, events});
+		proxy.emplace(Proxy::Dependencies{settings, grants, *this, events, zone});
 		enforce(group(allow("example$")));
 	}
 

@@ -106,13 +106,20 @@ private:
 
 Service::Loop::Loop(Dependencies deps, Trust trust)
     : deps_(std::move(deps)), trust_(std::move(trust)),
-      proxy_({deps_.settings, deps_.grants, *this, deps_.events}), faults_(deps_.settings.upstreams.size()),
-      thread_([this] {
+      proxy_({deps_.settings, deps_.grants, *this, deps_.events, deps_.zone}),
+      faults_(deps_.settings.upstreams.size()), thread_([this] {
 	      pthread_setname_np(pthread_self(), "nw-dns");
 	      const auto work = asio::make_work_guard(io_);
 	      io_.run();
       })
 {
+	if (deps_.zone)
+		deps_.zone->set_listener([this](Ticket ticket, bool is_confirmed) {
+			asio::post(io_, [this, ticket, is_confirmed] {
+				proxy_.on_delivered(ticket, is_confirmed);
+				settle();
+			});
+		});
 }
 
 // Every exchange ends by its timeout at the latest.
@@ -125,6 +132,8 @@ void Service::Loop::drain()
 		settle();
 	});
 	thread_.join();
+	if (deps_.zone)
+		deps_.zone->set_listener({});
 }
 
 std::uint64_t Service::Loop::random()

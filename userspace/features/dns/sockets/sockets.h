@@ -25,6 +25,7 @@ public:
 		std::vector<Fd> inherited = {};
 		// Receives the current listeners after a change.
 		std::function<void(const std::vector<int> &)> on_listeners = {};
+		Zone *zone = nullptr;
 	};
 	// Fails with invalid_argument when settings.upstream_ca cannot be read.
 	[[nodiscard]] static Result<std::unique_ptr<Service>> start(Dependencies deps);
