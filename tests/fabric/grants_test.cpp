@@ -126,6 +126,7 @@ TEST_CASE("each gateway of a zone gets about two messages for each fresh lookup,
 	waits.clear();
 	run_lookups(world, gateways, per_second, 1s);
 	CHECK(std::ranges::max(waits) <= answer_timeout);
+	run_lookups(world, gateways, per_second, 1s); // Each gateway notices the death at its next lookup.
 	waits.clear();
 	run_lookups(world, gateways, per_second, 1s);
 	CHECK(std::ranges::max(waits) <= 4ms);

@@ -38,8 +38,10 @@ ZoneGateways::ZoneGateways(const Context &context, FabricNode &fabric)
 
 void ZoneGateways::start(names::Grants &grants)
 {
-	if (config_.fabric.empty() || grants_.exchange(&grants))
+	if (config_.fabric.empty())
 		return;
+	started_at_ = context_.clock.now();
+	grants_ = &grants;
 	timer_thread_ = std::jthread([this](const std::stop_token &stop) { run(stop); });
 	join_thread_ = std::jthread([this](const std::stop_token &stop) { join(stop); });
 }

@@ -61,7 +61,7 @@ private:
 	// zone_join.cpp
 	void join(const std::stop_token &stop);
 	[[nodiscard]] Message greeting(bool wants_all) const;
-	[[nodiscard]] std::vector<fabric::NodeId> greet_all(const std::stop_token &stop);
+	[[nodiscard]] std::vector<fabric::NodeId> greet_all(const Link &link, const std::stop_token &stop);
 	[[nodiscard]] Response on_greeting(const Link &link, fabric::NodeId from, const Message &message);
 	[[nodiscard]] Result<> send_all(const Link &link, fabric::NodeId to);
 
@@ -71,6 +71,7 @@ private:
 	DirectMessages &messages_;
 	const std::uint64_t message_id_;
 	std::atomic<names::Grants *> grants_ = nullptr;
+	std::atomic<Instant> started_at_ = Instant();
 	std::atomic<bool> is_forwarding_, is_pair_ = false, has_gateways_ = false, has_joined_ = false;
 
 	std::mutex refresh_mutex_; // locked before mutex_

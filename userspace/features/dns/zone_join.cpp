@@ -2,7 +2,7 @@
 //
 // 1. The node greets each member of the zone. From then on, that member's answers wait for this node.
 // 2. The node asks one member for all of its grants.
-// 3. The node is ready. A step that exceeds its timeout is skipped, and GrantSharing brings the rest.
+// 3. The node is ready. After `readiness_timeout` it is ready anyway, and the steps go on in the background.
 #include "features/dns/zone_gateways.h"
 
 #include "base/log.h"
@@ -18,6 +18,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
+constexpr Duration readiness_timeout = 10s, late_start_pause = 500ms;
 constexpr Duration greeting_timeout = 5s, greeting_pause = 20ms, response_timeout = 250ms;
 constexpr Duration alone_timeout = 1s; // A seed that is up answers within this time.
 constexpr Duration fetch_timeout = 5s;
@@ -33,7 +34,8 @@ bool is_accepted(const std::optional<DirectMessages::Response> &response)
 
 bool ZoneGateways::is_joining() const
 {
-	return !config_.fabric.empty() && is_forwarding_ && !is_pair_ && !has_joined_;
+	return !config_.fabric.empty() && is_forwarding_ && !is_pair_ && !has_joined_ &&
+	       (!grants_ || context_.clock.now() < started_at_.load() + readiness_timeout);
 }
 
 void ZoneGateways::set_standby(bool is_standby)
@@ -59,8 +61,16 @@ DirectMessages::Message ZoneGateways::greeting(bool wants_all) const
 
 void ZoneGateways::join(const std::stop_token &stop)
 {
-	std::vector<fabric::NodeId> sources = greet_all(stop);
-	sources.resize(is_joining() ? std::min(sources.size(), fetch_attempt_count) : 0);
+	while (!link() || !link()->service()) {
+		std::unique_lock lock(mutex_);
+		std::condition_variable_any().wait_for(
+			lock, stop, is_joining() ? greeting_pause : late_start_pause, [] { return false; });
+		if (stop.stop_requested())
+			return;
+	}
+	std::vector<fabric::NodeId> sources = greet_all(*link(), stop);
+	sources.resize(
+		!context_.config.dataplane.ports.empty() ? std::min(sources.size(), fetch_attempt_count) : 0);
 	const auto fetch = [&](fabric::NodeId source) {
 		return stop.stop_requested() ||
 		       is_accepted(
@@ -73,36 +83,33 @@ void ZoneGateways::join(const std::stop_token &stop)
 
 // Returns the members whose grants this node accepts. A member answers only once it knows that this node is
 // up, so the greeting is repeated. It also waits for the fabric's blocks, which a gateway must enforce too.
-std::vector<fabric::NodeId> ZoneGateways::greet_all(const std::stop_token &stop)
+std::vector<fabric::NodeId> ZoneGateways::greet_all(const Link &link, const std::stop_token &stop)
 {
 	std::set<fabric::NodeId> greeted;
 	std::vector<fabric::NodeId> sources;
-	const Instant until = context_.clock.now() + greeting_timeout;
-	for (Instant alone_until = Instant::max(); !stop.stop_requested() && context_.clock.now() < until;
+	const Instant until = context_.clock.now() + greeting_timeout,
+		      alone_until = context_.clock.now() + alone_timeout;
+	for (; !stop.stop_requested() && context_.clock.now() < until;
 	     std::this_thread::sleep_for(greeting_pause)) {
-		const Link *own = link();
-		if (!own || !own->service())
-			continue;
-		alone_until = std::min(alone_until, context_.clock.now() + alone_timeout);
-		const Link::View view = own->view();
+		const Link::View view = link.view();
 		std::vector<fabric::NodeId> members;
 		for (const fabric::Member &member : std::span(view.members).subspan(!view.members.empty()))
 			if (is_up(member) && !greeted.contains(member.node) &&
 			    (member.public_key.empty() || member.zone == view.members.front().zone))
 				members.push_back(member.node);
 		if (members.empty() &&
-		    (view.status.up_count != 0 ? !own->is_catching_up()
+		    (view.status.up_count != 0 ? !link.is_catching_up()
 					       : !view.is_alone || context_.clock.now() >= alone_until))
 			break;
-		const auto responses = messages_.request(*own, members, greeting(false), response_timeout);
-		refresh_members(*own);
+		const auto responses = messages_.request(link, members, greeting(false), response_timeout);
+		refresh_members(link);
 		for (std::size_t index = 0; index < members.size(); index++) {
 			const auto &response = responses[index];
 			if (!response)
 				continue;
 			greeted.insert(members[index]);
 			on_response(members[index], *response);
-			if (is_accepted(response) && accepts(*own, members[index]))
+			if (is_accepted(response) && accepts(link, members[index]))
 				sources.push_back(members[index]);
 		}
 	}
