@@ -102,6 +102,21 @@ std::string without_private_keys(std::string_view text)
 	}
 }
 
+// The query of a signed URL is a credential.
+std::string without_url_queries(std::string_view text)
+{
+	std::string out;
+	for (std::size_t url = 0; (url = text.find("https://")) != text.npos;) {
+		const std::size_t end = std::min(text.find_first_of(" \t\r\n\"'", url), text.size());
+		const std::size_t query = text.substr(0, end).find('?', url);
+		out.append(text.substr(0, std::min(query, end)));
+		if (query != text.npos)
+			out.append("?").append(redacted);
+		text.remove_prefix(end);
+	}
+	return out.append(text);
+}
+
 // Redacts the lines "name: value" and "name=value" if the name indicates a secret.
 std::string without_assignments(std::string_view text)
 {
@@ -154,7 +169,7 @@ std::string scrubbed(std::string_view text)
 	std::string out = without_private_keys(text);
 	out = without(out, "eyJ", end_of_token); // base64url of {"
 	out = without(out, "Bearer ", end_of_token);
-	return without_assignments(out);
+	return without_assignments(without_url_queries(out));
 }
 
 std::string redacted_listing(const std::vector<state::Record> &records)

@@ -300,5 +300,7 @@ TEST_CASE("secrets are recognised by name, format and location")
 	CHECK(scrubbed("-----BEGIN RSA PRIVATE KEY-----\nabc") == "<redacted>");
 	CHECK(scrubbed("-----BEGIN CERTIFICATE-----\nabc\n") == "-----BEGIN CERTIFICATE-----\nabc\n");
 	CHECK(scrubbed("  api_token = abc\nport: 7") == "  api_token = <redacted>\nport: 7");
+	CHECK(scrubbed("url: 'https://a/b?sig=c' https://d e?") ==
+	      "url: 'https://a/b?<redacted>' https://d e?");
 	CHECK(scrubbed("the token: was seen") == "the token: was seen"); // a sentence, no assignment
 }
