@@ -1,6 +1,7 @@
 // Implements outbound HTTP requests and URL parsing with libcurl.
 #include "api/handling/outbound.h"
 
+#include "api/handling/outbound_options.h"
 #include "api/handling/written_uuid.h"
 #include "base/address.h"
 #include "base/text.h"
@@ -139,6 +140,35 @@ void trust_only(CURL *handle, std::string ca_pem)
 	curl_easy_setopt(handle, CURLOPT_CAPATH, nullptr);
 }
 
+void set_options(CURL *handle, const OutboundRequest &request, const OutboundOptions &options)
+{
+	if (options.is_put) {
+		curl_easy_setopt(handle, CURLOPT_POSTFIELDS, request.form.c_str());
+		curl_easy_setopt(handle, CURLOPT_CUSTOMREQUEST, "PUT");
+	}
+	if (options.bypasses_proxy)
+		curl_easy_setopt(handle, CURLOPT_PROXY, "");
+	if (const auto &signing = options.signing) {
+		curl_easy_setopt(handle, CURLOPT_AWS_SIGV4,
+				 text("aws:amz:", signing->region, ':', signing->service).c_str());
+		curl_easy_setopt(handle, CURLOPT_USERNAME, signing->access_key_id.c_str());
+		curl_easy_setopt(handle, CURLOPT_PASSWORD, signing->secret_key.c_str());
+		curl_easy_setopt(handle, CURLOPT_PATH_AS_IS, 1L); // "a/../b" is a valid key in S3
+	}
+}
+
+bool has_delimited_body(CURL *handle)
+{
+	long version = 0;
+	curl_off_t length = -1;
+	curl_header *encoding = nullptr;
+	curl_easy_getinfo(handle, CURLINFO_HTTP_VERSION, &version);
+	curl_easy_getinfo(handle, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
+	return version >= CURL_HTTP_VERSION_2_0 || length >= 0 ||
+	       (curl_easy_header(handle, "transfer-encoding", 0, CURLH_HEADER, -1, &encoding) == CURLHE_OK &&
+		lower(encoding->value).ends_with("chunked"));
+}
+
 } // namespace
 
 Result<Url> parse_url(std::string_view text)
@@ -178,7 +208,18 @@ std::string escape_query_value(std::string_view value)
 	return escaped ? escaped.get() : "";
 }
 
+std::optional<std::int64_t> parse_http_date_s(const std::string &written)
+{
+	const std::int64_t time_s = curl_getdate(written.c_str(), nullptr);
+	return time_s < 0 ? std::nullopt : std::optional(time_s);
+}
+
 Result<OutboundResponse> fetch(const OutboundRequest &request)
+{
+	return fetch_with(request, {});
+}
+
+Result<OutboundResponse> fetch_with(const OutboundRequest &request, const OutboundOptions &options)
 {
 	start_library();
 	const std::unique_ptr<CURL, Cleanup> handle(curl_easy_init());
@@ -201,8 +242,13 @@ Result<OutboundResponse> fetch(const OutboundRequest &request)
 		trust_only(handle.get(), request.ca_pem);
 	Download download{request, handle.get()};
 	set_transfer_options(handle.get(), download);
+	set_options(handle.get(), request, options);
 	curl_easy_setopt(handle.get(), CURLOPT_ERRORBUFFER, reason);
 	const CURLcode code = curl_easy_perform(handle.get());
+	if (code == CURLE_OK && options.needs_length && status_of(handle.get()) == 200 &&
+	    !has_delimited_body(handle.get()))
+		return fail(ErrorKind::unavailable, "the response has neither Content-Length nor chunked "
+						    "encoding, so it may be truncated");
 	if (code == CURLE_OK || (status_of(handle.get()) != 0 && !request.wants_body))
 		return response_of(std::move(download));
 	if (download.is_too_large)

@@ -1,0 +1,108 @@
+// Caches the region and the credentials, and lets libcurl sign each request.
+#include "controller/aws/client.h"
+
+#include "base/text.h"
+
+#include <algorithm>
+#include <cctype>
+
+namespace neuwerk::aws {
+
+namespace {
+
+constexpr std::size_t code_limit_bytes = 64;
+constexpr std::string_view rejected_credentials[] = {"ExpiredToken",   "InvalidToken",
+						     "AuthFailure",    "InvalidAccessKeyId",
+						     "RequestExpired", "TokenRefreshRequired"};
+
+} // namespace
+
+Client::Client(Settings settings, Dependencies deps)
+    : settings_(std::move(settings)), deps_(std::move(deps)), region_(settings_.region)
+{
+}
+
+Metadata Client::metadata() const
+{
+	return {settings_.metadata_endpoint, deps_.fetch, deps_.is_cancelled};
+}
+
+Result<std::string> Client::region()
+{
+	const std::scoped_lock lock(mutex_);
+	if (!region_.empty())
+		return region_;
+	auto found = metadata().read("placement/region");
+	if (!found)
+		return found;
+	if (!is_region(*found))
+		return fail(ErrorKind::unavailable,
+			    "instance metadata: the region is malformed; set cloud.aws.region");
+	return region_ = *found;
+}
+
+Result<std::string> Client::endpoint_of(std::string_view subdomain)
+{
+	if (!settings_.endpoint.empty())
+		return settings_.endpoint;
+	return region().map([&](const std::string &name) {
+		return text("https://", subdomain, '.', name, ".amazonaws.com",
+			    name.starts_with("cn-") ? ".cn" : "");
+	});
+}
+
+// While the metadata service fails, the old credentials are used until AWS rejects them.
+Result<Credentials> Client::credentials(bool were_rejected)
+{
+	const std::scoped_lock lock(mutex_);
+	if (were_rejected)
+		credentials_.reset();
+	if (credentials_ && deps_.clock.now() - renewed_ < renewal_period &&
+	    std::chrono::milliseconds(credentials_->expires_ms - deps_.now_ms()) > renewal_margin)
+		return *credentials_;
+	auto fresh = metadata().role_credentials();
+	if (!fresh)
+		return credentials_ ? *credentials_ : fresh;
+	credentials_ = *fresh;
+	renewed_ = deps_.clock.now();
+	return fresh;
+}
+
+Result<api::OutboundResponse> Client::send_once(const std::string &service, api::OutboundRequest request,
+						bool is_retry)
+{
+	const auto place = region();
+	if (!place)
+		return tl::unexpected(place.error());
+	const auto role = credentials(is_retry);
+	if (!role)
+		return tl::unexpected(role.error());
+	request.headers.push_back("x-amz-security-token: " + role->session_token);
+	request.redirect_limit_count = 0; // libcurl would send that header to the next host too.
+	request.is_cancelled = deps_.is_cancelled;
+	return deps_.fetch(request, {.needs_length = true,
+				     .signing = api::AwsSigning{*place, service, role->access_key_id,
+								role->secret_key}});
+}
+
+Result<api::OutboundResponse> Client::send(const std::string &service, const api::OutboundRequest &request)
+{
+	auto response = send_once(service, request, false);
+	if (response && std::ranges::count(rejected_credentials, error_code_of(*response)) != 0)
+		return send_once(service, request, true);
+	return response;
+}
+
+std::string error_code_of(const api::OutboundResponse &response)
+{
+	constexpr std::string_view tag = "<Code>";
+	const std::size_t start = response.status == 200 ? std::string::npos : response.body.find(tag);
+	if (start == std::string::npos)
+		return {};
+	std::string code = response.body.substr(start + tag.size(), code_limit_bytes);
+	code.erase(std::ranges::find_if(code, [](unsigned char c) { return !std::isalnum(c) && c != '.'; }),
+		   code.end());
+	return code;
+}
+
+} // namespace neuwerk::aws

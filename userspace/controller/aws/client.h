@@ -1,0 +1,56 @@
+// Sends signed requests to AWS with the role of the instance, and renews its credentials.
+#pragma once
+
+#include "base/clock.h"
+#include "controller/aws/metadata.h"
+#include "controller/aws/settings.h"
+
+#include <mutex>
+
+namespace neuwerk::aws {
+
+// Thread-safe. Every call may block for the timeouts of its requests. No error contains a credential.
+class Client {
+public:
+	// AWS offers new credentials at least this long before the old ones expire.
+	static constexpr std::chrono::minutes renewal_margin{5};
+	// It is shorter than the margin, so credentials are renewed in time even if the wall clock is wrong.
+	static constexpr std::chrono::minutes renewal_period{4};
+
+	struct Dependencies {
+		const Clock &clock;
+		std::function<std::int64_t()> now_ms; // Unix time
+		std::function<bool()> is_cancelled = {};
+		api::Fetch fetch = api::fetch_with;
+	};
+	Client(Settings settings, Dependencies deps);
+
+	[[nodiscard]] const Settings &settings() const
+	{
+		return settings_;
+	}
+	[[nodiscard]] Result<std::string> region();
+	// Returns a URL without a path, such as https://ec2.eu-west-1.amazonaws.com for "ec2".
+	[[nodiscard]] Result<std::string> endpoint_of(std::string_view subdomain);
+	// Returns the response for any status. If AWS rejects the credentials, it retries once with new ones.
+	[[nodiscard]] Result<api::OutboundResponse> send(const std::string &service,
+							 const api::OutboundRequest &request);
+	[[nodiscard]] Metadata metadata() const;
+
+private:
+	[[nodiscard]] Result<Credentials> credentials(bool were_rejected);
+	[[nodiscard]] Result<api::OutboundResponse> send_once(const std::string &service,
+							      api::OutboundRequest request, bool is_retry);
+
+	const Settings settings_;
+	const Dependencies deps_;
+	std::mutex mutex_; // guards the members below
+	std::string region_;
+	std::optional<Credentials> credentials_;
+	Instant renewed_;
+};
+
+// Returns the Code of an XML error, or "". The rest of the body can repeat the session token.
+[[nodiscard]] std::string error_code_of(const api::OutboundResponse &response);
+
+} // namespace neuwerk::aws
