@@ -255,7 +255,7 @@ Result<> push_back(const Session &session)
 		});
 	const std::string path =
 		Query(config_route + "/rollback").add("revision", session.words.get("REVISION")).path();
-	return post_and_follow(session, path);
+	return confirm_edit(session, ask_terminal).and_then([&] { return post_and_follow(session, path); });
 }
 
 Result<> promote_stage(const Session &session)

@@ -42,6 +42,8 @@ Result<> validate(const Session &session)
 
 Result<> roll_back(const Session &session)
 {
+	if (auto wanted = confirm_edit(session, ask_terminal); !wanted)
+		return wanted;
 	Json body = Json::object({{"revision", std::uint64_t{std::stoull(session.words.get("REVISION"))}}});
 	if (session.words.has("--message"))
 		body.set("message", session.words.get("--message"));
@@ -91,12 +93,19 @@ Result<> get_rule(const Session &session)
 	return {};
 }
 
+Result<> write_rule(const Session &session, const Document &rule, const char *method, const Query &query)
+{
+	return confirm_edit(session, ask_terminal).and_then([&] {
+		return write_policy(session, rule, method, query);
+	});
+}
+
 Result<> set_rule(const Session &session)
 {
 	Query query = rule_query(session);
 	query.add("before", session.words.get("--before"));
 	return read_document(session).and_then(
-		[&](const Document &rule) { return write_policy(session, rule, "PUT", query); });
+		[&](const Document &rule) { return write_rule(session, rule, "PUT", query); });
 }
 
 } // namespace
@@ -109,7 +118,7 @@ std::vector<Handler> policy_rule_handlers()
 		{.words = "policy rule delete",
 		 .run =
 			 [](Session &session) {
-				 return write_policy(session, {}, "DELETE", rule_query(session));
+				 return write_rule(session, {}, "DELETE", rule_query(session));
 			 },
 		 .check = check_confirm},
 	};

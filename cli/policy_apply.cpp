@@ -3,7 +3,7 @@
 // 1. The appliance compares the document with the current policy. Step 4 reports errors in the document.
 // 2. A user at a terminal sees which traffic the change allows and denies.
 // 3. A drastic change needs --yes or a confirmation at the terminal. A script without --yes continues with a
-//    warning.
+//    warning. At a terminal, so does an edit of a policy that follows policy.url.
 // 4. The policy is written. After a confirmation, the write requires the revision that was compared.
 #include "policy_apply.h"
 
@@ -53,6 +53,7 @@ Result<Confirm> parse_confirm(const std::string &words)
 struct Look {
 	std::string revision; // the current one; empty: unknown
 	std::string drastic;  // see drastic_part_of()
+	std::string source;   // policy.url; empty: none
 };
 
 Look look(const Session &session, const Document &document, bool is_person)
@@ -65,7 +66,8 @@ Look look(const Session &session, const Document &document, bool is_person)
 	}
 	if (is_person)
 		session.world.error(printable(preview_of(answer->json), Escape::controls_but_layout));
-	return {answer->response.header("x-neuwerk-revision"), drastic_part_of(answer->json)};
+	return {answer->response.header("x-neuwerk-revision"), drastic_part_of(answer->json),
+		answer->response.header("x-neuwerk-policy-source")};
 }
 
 bool is_yes(std::string_view answer)
@@ -73,16 +75,42 @@ bool is_yes(std::string_view answer)
 	return lower(answer) == "y" || lower(answer) == "yes";
 }
 
+bool is_at_terminal(const Session &session)
+{
+	return session.is_table() && session.world.is_out_terminal && session.world.is_error_terminal;
+}
+
+// Without a terminal, the answer to the write carries the warning.
+Result<> ask_about_source(const std::string &url, const Ask &ask)
+{
+	if (url.empty())
+		return {};
+	const auto answer = ask(text("The policy follows ", printable(url),
+				     ", whose next version overwrites this edit. Continue? [y/N] "));
+	if (answer && !is_yes(*answer))
+		return fail(ErrorKind::invalid_argument, "not applied, nothing changed");
+	return {};
+}
+
 } // namespace
+
+Result<> confirm_edit(const Session &session, const Ask &ask)
+{
+	if (!is_at_terminal(session) || session.words.has("--yes"))
+		return {};
+	const auto status = session.client().get(policy_path + "/status");
+	return status ? ask_about_source(status->json["source"]["url"].text(), ask) : Result<>();
+}
 
 Result<std::string> settle(const Session &session, const Document &document, const Ask &ask)
 {
-	const bool is_person =
-		session.is_table() && session.world.is_out_terminal && session.world.is_error_terminal;
+	const bool is_person = is_at_terminal(session);
 	const bool is_agreed = session.words.has("--yes");
 	if (is_agreed && !is_person)
 		return std::string();
 	const Look found = look(session, document, is_person);
+	if (const auto wanted = ask_about_source(is_person && !is_agreed ? found.source : "", ask); !wanted)
+		return tl::unexpected(wanted.error());
 	if (found.drastic.empty() || is_agreed)
 		return std::string();
 	const auto answer = is_person ? ask(text(found.drastic, ". Apply it? [y/N] ")) : std::nullopt;

@@ -19,6 +19,8 @@ using Ask = std::function<std::optional<std::string>(std::string_view question)>
 // replace, or "" for any.
 [[nodiscard]] Result<std::string> settle(const Session &session, const Document &document, const Ask &ask);
 [[nodiscard]] Result<> apply_policy(const Session &session, const Ask &ask);
+// At a terminal, asks before a rollback or an edit of one rule if the policy follows policy.url.
+[[nodiscard]] Result<> confirm_edit(const Session &session, const Ask &ask);
 
 // Whether --confirm is a duration that leaves time to confirm.
 [[nodiscard]] Result<> check_confirm(const Words &words);

@@ -119,6 +119,14 @@ std::string render_policy_status(const Json &status, const Style &style)
 		out += text("unconfirmed revision ", confirm["revision"].number(), ": revision ",
 			    confirm["previous_revision"].number(), " is restored at ",
 			    confirm["deadline"].text(), " unless you run `neuwerkctl policy confirm`\n");
+	if (const Json &source = status["source"]; !source.is_null()) {
+		out += text("source     ", source["url"].text(),
+			    source["edited"].truth() ? ": its next version overwrites the current revision"
+						     : "",
+			    '\n');
+		if (!source["error"].is_null())
+			out += text("not applied: ", source["error"].text(), '\n');
+	}
 	return out;
 }
 

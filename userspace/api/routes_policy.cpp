@@ -90,7 +90,10 @@ constexpr std::string_view status_schema = R"({"title": "PolicyStatus", "type": 
 "unreached": {"type": "array", "items": {"type": "string"}, "description": "nodes that lack this confirmation"},
 "confirm": {"anyOf": [{"title": "UnconfirmedRevision", "type": "object", "properties": {"revision": {"type": "integer"},
 "previous_revision": {"type": "integer"}, "deadline": {"type": "string", "format": "date-time"}}}, {"type": "null"}]},
-"last_error": {"type": ["string", "null"]}}, "optional": ["unreached"]})";
+"source": {"title": "PolicySource", "type": "object", "description": "present if this node follows policy.url", "properties": {
+"url": {"type": "string", "description": "without its query"}, "error": {"type": ["string", "null"], "description": "why the document is not applied"},
+"last_success": {"type": ["string", "null"], "format": "date-time"}, "edited": {"type": "boolean", "description": "an edit has replaced the document"}}},
+"last_error": {"type": ["string", "null"]}}, "optional": ["unreached", "source"]})";
 constexpr std::string_view record_schema = R"({"title": "PolicyRevision", "type": "object", "properties": {"revision": {"type": "integer"},
 "time": {"type": "string", "format": "date-time"}, "author": {"type": "string"}, "message": {"type": "string"},
 "source": {"type": "string"}, "name": {"type": ["string", "null"]}, "mode": {"type": "string"},

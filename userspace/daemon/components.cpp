@@ -9,6 +9,7 @@
 #include "controller/config/section.h"
 #include "daemon/listeners/listeners.h"
 #include "features/policy_file/policy_file.h"
+#include "features/policy_source/policy_source.h"
 #include "daemon/ports/port_supervisor.h"
 #include "controller/modes/distribution/distribution_node.h"
 #include "features/fleet_reports/fleet_reports.h"
@@ -49,6 +50,7 @@ using AllComponents = Needs<
 	LeaderlessNode,
 	InterceptionCa,
 	PolicyFile,
+	PolicySource,
 	Sessions,
 	Users,
 	Login,

@@ -243,6 +243,7 @@ export interface ApiSchemas {
 	PolicySet?: PolicySet;
 	PolicySetEntry?: PolicySetEntry;
 	PolicySetIds?: PolicySetIds6;
+	PolicySource?: PolicySource;
 	PolicySources?: PolicySources2;
 	PolicyStatus?: PolicyStatus;
 	PolicyTelemetry?: PolicyTelemetry;
@@ -2541,6 +2542,24 @@ export interface PolicyRevision {
 	document?: {};
 }
 /**
+ * present if this node follows policy.url
+ */
+export interface PolicySource {
+	/**
+	 * without its query
+	 */
+	url: string;
+	/**
+	 * why the document is not applied
+	 */
+	error: string | null;
+	last_success: string | null;
+	/**
+	 * an edit has replaced the document
+	 */
+	edited: boolean;
+}
+/**
  * at least one source
  */
 export interface PolicySources2 {
@@ -2584,6 +2603,7 @@ export interface PolicyStatus {
 	 */
 	unreached?: string[];
 	confirm: UnconfirmedRevision | null;
+	source?: PolicySource;
 	last_error: string | null;
 }
 export interface UnconfirmedRevision {

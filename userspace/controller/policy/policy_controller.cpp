@@ -190,6 +190,8 @@ std::string PolicyController::policy_source() const
 {
 	if (compiler_.config.subscription)
 		return current_.state.record.revision == 0 ? "the boot policy" : "the control plane";
+	if (current_.state.record.source == "url")
+		return "policy.url";
 	if (current_.state.record.revision != 0)
 		return current_.source(compiler_.config.policy);
 	return cache_.is_restored() ? deps_.copy.path() : "built-in deny: nothing was applied yet";

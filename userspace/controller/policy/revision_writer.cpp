@@ -259,7 +259,9 @@ Result<PolicyWritten> RevisionWriter::apply(const PolicyWrite &write, const Poli
 		(next.yaml + current_.state.record.yaml).find('#') != std::string::npos;
 	const bool is_same =
 		means_the_same && !may_change_comments && next.name == current_.state.record.name;
-	if (!is_same || write.confirm_s)
+	// The history must show which version of policy.url was loaded, even if the policy stays the same.
+	const bool records_version = write.source == "url" && !write.request.empty();
+	if (!is_same || write.confirm_s || records_version)
 		return commit(std::move(next), std::move(*prepared), config, requested_confirmation(write));
 	// The revision stays, but it may be pending, or the policy section may have changed.
 	if (!activator_.is_current() || config != compiler_.config.policy)

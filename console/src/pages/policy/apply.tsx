@@ -8,7 +8,7 @@ import { Loaded, Notice, toast, Warnings } from "../../ui/states";
 import { asBase, draft, loadDocumentModule, loadEditorModule, loadSource } from "./draft";
 import { withoutUnsetKeys } from "./generated_yaml";
 import { Effect, TextDiff } from "./review";
-import { useCurrentRevision } from "./status";
+import { SourceNotice, useCurrentRevision } from "./status";
 
 const CONFIRM_TIMES_S = {
 	60: "Within 1 minute",
@@ -129,6 +129,7 @@ export function ReviewAndApply(props: Props) {
 							}
 							onSubmit={(values) => apply(text, current.revision, problems, values).then(onApplied)}
 						>
+							<SourceNotice />
 							{conflict && (
 								<label key={current.revision} class="checkbox">
 									<input type="checkbox" required />

@@ -11,7 +11,7 @@ import { Table } from "../../ui/table";
 import { UserName } from "../../ui/user_name";
 import { loadSource } from "./draft";
 import { Effect, TextDiff } from "./review";
-import { ChangesAfter, rollBack, useRevisions } from "./status";
+import { ChangesAfter, rollBack, SourceNotice, useRevisions } from "./status";
 
 function Changes({ revision, previous }: { revision: number; previous?: number }) {
 	const texts = useLoad(`${previous}-${revision}`, (signal) =>
@@ -39,6 +39,7 @@ function Rollback({ revision, onClose }: { revision: number; onClose(): void }) 
 			<Loaded resource={review}>
 				{({ current, target }) => (
 					<Form submit="Roll back" onSubmit={() => rollBack(revision, current.revision).then(onClose)}>
+						<SourceNotice />
 						<ChangesAfter revision={revision} title="This removes" />
 						<TextDiff from={current.text} to={target.text} />
 						<Effect text={target.text} />

@@ -8,7 +8,7 @@ import { draft } from "./draft";
 import { EditorTab } from "./editor_tab";
 import { History } from "./history";
 import { Rules } from "./rules";
-import { useCurrentRevision } from "./status";
+import { SourceNotice, useCurrentRevision } from "./status";
 import { Suggestions } from "./suggestions";
 
 const TABS = [
@@ -37,6 +37,7 @@ export function Policy() {
 			{nodeRole.value === "data-plane" && (
 				<Notice tone="info">This node is a data plane. Change the policy on its control plane.</Notice>
 			)}
+			<SourceNotice />
 			<View />
 		</Page>
 	);

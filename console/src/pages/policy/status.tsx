@@ -1,7 +1,7 @@
 // Follows the policy revision for all pages, and shows the countdown of a change that awaits confirmation.
 import { useEffect, useRef } from "preact/hooks";
 import { get, nowMs, write } from "../../lib/api";
-import type { PolicyRevision, PolicyStatus, UnconfirmedRevision } from "../../lib/api_types";
+import type { PolicyRevision, PolicySource, PolicyStatus, UnconfirmedRevision } from "../../lib/api_types";
 import { useGet, useLoad, useSecondTick } from "../../lib/resource";
 import { mayWritePolicy, user } from "../../lib/session";
 import { Store, useStore } from "../../lib/store";
@@ -11,6 +11,7 @@ import { UserName } from "../../ui/user_name";
 
 const currentRevision = new Store(0);
 const enforcedRevision = new Store(0);
+const policySource = new Store<PolicySource | undefined>(undefined);
 export const useCurrentRevision = () => useStore(currentRevision);
 export const useEnforcedRevision = () => useStore(enforcedRevision);
 export const useRevisions = () =>
@@ -41,6 +42,19 @@ export function ChangesAfter({ revision, title }: { revision: number; title: str
 				</span>
 			))}
 		</p>
+	);
+}
+
+/** Warns that the document at policy.url will replace an edit. */
+export function SourceNotice() {
+	const source = useStore(policySource);
+	if (!source) return null;
+	return (
+		<Notice tone="warn">
+			The policy follows <code>{source.url}</code>. The next version of that document overwrites{" "}
+			{source.edited ? "the current revision and any other edit" : "any edit"} made here.
+			{source.error && ` The document was not applied: ${source.error}`}
+		</Notice>
 	);
 }
 
@@ -104,6 +118,7 @@ export function PolicyBanner() {
 	useEffect(() => {
 		currentRevision.set(data?.revision ?? 0);
 		enforcedRevision.set(data?.enforced_revision ?? 0);
+		policySource.set(data?.source);
 	}, [data]);
 	if (!data) return null;
 	return (

@@ -1,0 +1,42 @@
+// Follows the policy at policy.url on a thread of its own, and warns clients that edit such a policy.
+#pragma once
+
+#include "controller/component/component.h"
+
+#include <memory>
+
+namespace neuwerk::daemon {
+
+class ClusterNode;
+class LeaderlessNode;
+class PolicyComponent;
+class SourcePollThread;
+struct ConfigSection;
+struct Context;
+
+class PolicySource final : public Component {
+public:
+	static const ConfigSection config_section;
+
+	using Dependencies = Needs<PolicyComponent, ClusterNode, LeaderlessNode>;
+	PolicySource(Context &context, PolicyComponent &policy, ClusterNode &cluster,
+		     LeaderlessNode &leaderless);
+	~PolicySource() override;
+
+	Result<> start(Phase phase) override;
+	void stop() override;
+	void add_checks(Checks &checks) const override;
+	void add_metrics(MetricsPage &page) const override;
+
+	// Adds the source to the answers of the policy's routes. Call it with the complete route table.
+	void report_source(std::vector<api::Route> &routes) const;
+
+private:
+	[[nodiscard]] bool is_edited() const; // not on the control thread
+
+	Context &context_;
+	PolicyComponent &policy_;
+	std::unique_ptr<SourcePollThread> thread_;
+};
+
+} // namespace neuwerk::daemon
