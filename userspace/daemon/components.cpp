@@ -2,6 +2,8 @@
 #include "daemon/components.h"
 
 #include "controller/sets/addresses/address_sets.h"
+#include "features/balancer/balancer.h"
+#include "features/balancer/drain.h"
 #include "features/blocklist/blocklist.h"
 #include "features/capture/capture.h"
 #include "controller/component/registry.h"
@@ -70,6 +72,8 @@ using AllComponents = Needs<
 	PolicyAdvisor,
 	Capture,
 	PortSupervisor,
+	Drain,
+	Balancer,
 	ApiListeners,
 	Pair>;
 // clang-format on
@@ -88,7 +92,8 @@ CoreComponents create_components(Registry &registry, Context &context)
 {
 	return [&]<typename... Types>(Needs<Types...>) {
 		const auto all = registry.create<Types...>(context);
-		return CoreComponents{std::get<PolicyComponent &>(all), std::get<ApiListeners &>(all)};
+		return CoreComponents{std::get<PolicyComponent &>(all), std::get<ApiListeners &>(all),
+				      std::get<Drain &>(all)};
 	}(AllComponents());
 }
 

@@ -7,12 +7,14 @@
 namespace neuwerk::daemon {
 
 class ApiListeners;
+class Drain;
 class PolicyComponent;
 
-// The start sequence itself needs these two.
+// The start and the stop themselves need these.
 struct CoreComponents {
 	PolicyComponent &policy;
 	ApiListeners &listeners;
+	Drain &drain;
 };
 CoreComponents create_components(Registry &registry, Context &context);
 

@@ -7,6 +7,7 @@
 #include "daemon/listeners/listeners.h"
 #include "daemon/start_failures.h"
 #include "controller/supervision/notify.h"
+#include "features/balancer/drain.h"
 
 #include <csignal>
 
@@ -42,10 +43,7 @@ Daemon::~Daemon()
 Result<> Daemon::run()
 {
 	for (const int number : {SIGTERM, SIGINT})
-		loop_.on_signal(number, [this] {
-			if (!context_.startup.is_stopping.exchange(true) && has_started_)
-				shut_down();
-		});
+		loop_.on_signal(number, [this] { on_stop_signal(); });
 	loop_.every(notify_period, [this] { notify_systemd(); });
 	loop_.after(ready_timeout, [this] { context_.notify.ready(); });
 	if (const auto started = start(); !started)
@@ -98,7 +96,9 @@ void Daemon::notify_systemd()
 	notify.alive(clock_.now());
 	const std::string pending = startup.pending.summary();
 	const std::string missing = missing_of(context_.config.dataplane, core_.policy.controller().facts());
-	if (startup.is_quarantined)
+	if (is_draining_)
+		notify.status("draining before the stop");
+	else if (startup.is_quarantined)
 		notify.status("the records are damaged; the last policy is active");
 	else if (!pending.empty())
 		notify.status(text("the last policy is active; ", pending));
@@ -109,6 +109,21 @@ void Daemon::notify_systemd()
 						 : "the last policy is active; opening the records");
 	if (has_started_ || !pending.empty())
 		notify.ready();
+}
+
+// All components keep serving during a drain, so is_stopping is set only after it.
+void Daemon::on_stop_signal()
+{
+	if (has_started_ && !context_.startup.is_stopping && core_.drain.drain_before([this] { stop_now(); }))
+		is_draining_ = true;
+	else
+		stop_now();
+}
+
+void Daemon::stop_now()
+{
+	if (!context_.startup.is_stopping.exchange(true) && has_started_)
+		shut_down();
 }
 
 // The poller keeps running, and the next neuwerkd adopts it.

@@ -28,6 +28,8 @@ private:
 	[[nodiscard]] Result<> start();
 	[[nodiscard]] Result<> open_records();
 	void notify_systemd();
+	void on_stop_signal();
+	void stop_now();
 	void shut_down();
 
 	SystemFiles files_;
@@ -36,7 +38,7 @@ private:
 	std::unique_ptr<Registry> registry_ = std::make_unique<Registry>();
 	Context context_;
 	CoreComponents core_;
-	bool has_started_ = false;
+	bool has_started_ = false, is_draining_ = false;
 	std::jthread stopping_;
 };
 

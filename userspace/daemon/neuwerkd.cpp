@@ -19,6 +19,7 @@
 #include "controller/supervision/notify.h"
 #include "daemon/start_failures.h"
 #include "controller/supervision/standing_poller.h"
+#include "features/balancer/loopback_addresses.h"
 #include "features/service_plane/service_plane.h"
 #include "proto/grpc_tuning.h"
 
@@ -136,6 +137,8 @@ Result<bool> give_host_back(const Config &config)
 	if (!facts)
 		return tl::unexpected(facts.error());
 	if (const auto removed = remove_snat_address(config.dataplane, *facts, before); !removed)
+		return tl::unexpected(removed.error());
+	if (const auto removed = set_loopback_addresses({}, *facts, before); !removed)
 		return tl::unexpected(removed.error());
 	LockoutGuard(files, config.paths.state, true).forget();
 	restore_nic_settings(before);

@@ -74,8 +74,9 @@ v1::Report Subscriber::fresh_report()
 	*report.mutable_certificate() = vitals.certificate;
 	report.set_rules(vitals.rules);
 	report.set_active_connections(vitals.active_connections);
-	report.set_is_draining(
-		std::ranges::binary_search(deps_.keeper.directives().drained(), deps_.node.node_id()));
+	status_.is_drained_by_directive =
+		std::ranges::binary_search(deps_.keeper.directives().drained(), deps_.node.node_id());
+	report.set_is_draining(status_.is_drained_by_directive || vitals.is_drained_locally);
 	heartbeat_due_ = now + std::chrono::milliseconds(deps_.node.heartbeat_ms());
 	v1::Report sent = report;
 	if (deps_.keeper.has_former_signature()) // The versions of two signers cannot be compared.

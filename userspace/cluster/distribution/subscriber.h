@@ -40,6 +40,7 @@ struct Vitals {
 	Traffic traffic = {};
 	std::string hostname_fault = {};
 	v1::CertificateValidity certificate = {};
+	bool is_drained_locally = false;
 };
 
 struct SubscriberStatus {
@@ -52,7 +53,8 @@ struct SubscriberStatus {
 	std::uint32_t finding_limit = 0;      // 0: the parent accepts no observations
 	bool has_current_scopes = false;      // A change of a Kubernetes member would arrive.
 	std::string lists_error;
-	std::string deferral; // why the last bundle is neither enforced nor refused yet
+	std::string deferral;                 // why the last bundle is neither enforced nor refused yet
+	bool is_drained_by_directive = false; // The report also counts a drain on the node itself.
 	v1::Report report;
 	std::shared_ptr<const v1::TrustList> trust;
 	std::shared_ptr<const Bundle> active, stable; // see BundleManager

@@ -4,15 +4,31 @@
 #include "base/heap.h"
 #include "base/log.h"
 #include "base/timestamps.h"
+#include "controller/config/balancer_addresses.h"
 #include "controller/policy/effective_policy.h"
 
 #include <utility>
 
 namespace neuwerk::daemon {
 
+namespace {
+
+// The balancer's addresses are on no data port, but packets to them are for this host too.
+Result<dataplane::Settings> datapath_settings(const Config &config, const Facts &facts)
+{
+	return settings_of(config.dataplane, facts).map([&](dataplane::Settings settings) {
+		for (const Address &address : config.of<BalancerAddresses>().all)
+			if (std::ranges::count(settings.own_addresses, address) == 0)
+				settings.own_addresses.push_back(address);
+		return settings;
+	});
+}
+
+} // namespace
+
 Result<> PolicyActivator::configure(const Config &config, Facts facts)
 {
-	const auto settings = settings_of(config.dataplane, facts);
+	const auto settings = datapath_settings(config, facts);
 	if (!settings)
 		return tl::unexpected(settings.error());
 	if (auto configured = deps_.enforcer.configure(*settings); !configured)
@@ -26,7 +42,7 @@ Result<> PolicyActivator::surroundings_changed(Facts facts)
 {
 	if (facts == compiler_.facts)
 		return {};
-	const auto settings = settings_of(compiler_.config.dataplane, facts);
+	const auto settings = datapath_settings(compiler_.config, facts);
 	if (!settings)
 		return tl::unexpected(settings.error());
 	if (auto configured = deps_.enforcer.configure(*settings); !configured)

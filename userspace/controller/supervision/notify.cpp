@@ -100,6 +100,12 @@ void Notify::stopping()
 	send_("STOPPING=1");
 }
 
+void Notify::extend_timeout(Duration time)
+{
+	const std::lock_guard lock(mutex_);
+	send_("EXTEND_TIMEOUT_USEC=" + std::to_string(time / std::chrono::microseconds(1)));
+}
+
 std::vector<Fd> Notify::take_sockets()
 {
 	const std::lock_guard lock(mutex_);

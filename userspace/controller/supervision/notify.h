@@ -29,6 +29,8 @@ public:
 	// Lets `systemctl start` return, and starts the watchdog.
 	void ready();
 	void stopping();
+	// Keeps systemd from killing this process within `time`, whatever the timeout of the stop is.
+	void extend_timeout(Duration time);
 	// Call it often. It sends at most one message in each third of the watchdog timeout.
 	void alive(Instant now);
 

@@ -152,7 +152,7 @@ void settle_pair(ConfigReader &section, Config &config)
 	imply_fabric(pair, config, section.written().contains("cluster"));
 	imply_host_services(pair, config.dataplane);
 	auto &dns = config.of<DnsConfig>();
-	dns.virtual_addresses = pair.inside_addresses;
+	std::ranges::copy(pair.inside_addresses, std::back_inserter(dns.virtual_addresses));
 	if (dns.fabric.empty() && !config.dns_upstreams.empty() && !section.written().contains("dns.fabric"))
 		dns.fabric = pair.fabric;
 	if (const std::string fault = fault_of_pair(pair, config); !fault.empty())

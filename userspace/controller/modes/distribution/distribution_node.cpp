@@ -69,6 +69,7 @@ void DistributionNode::subscribe()
 	const auto vitals = [this, read_counters] {
 		auto read =
 			policy_.policies().with_controller(read_counters).value_or(distribution::Vitals());
+		read.is_drained_locally = is_drained_locally();
 		if (poller_ && context_.startup.is_serving)
 			read.active_connections =
 				poller_->status().value_or(v1::StatusReply()).active_flows();
@@ -99,6 +100,11 @@ void DistributionNode::stop()
 void DistributionNode::add_routes(api::Routes &routes, api::Services &services)
 {
 	api::add_distribution_routes(routes, services, policy_, control_plane_.get(), subscription_.get());
+}
+
+bool DistributionNode::is_drained_by_control_plane() const
+{
+	return subscription_ && subscription_->status().is_drained_by_directive;
 }
 
 void DistributionNode::add_checks(Checks &checks) const

@@ -37,7 +37,10 @@ public:
 	void on_vitals(std::function<void(distribution::Vitals &)> complete);
 	// Set it in a constructor. It runs on the thread of the stream, and must not block.
 	std::function<void(const v1::HistoryQuery &)> on_query;
+	// Set it in a constructor. It runs on any thread.
+	std::function<bool()> is_drained_locally = [] { return false; };
 
+	[[nodiscard]] bool is_drained_by_control_plane() const;
 	[[nodiscard]] bool is_rolling_out() const;
 	// Both are null on a node without that role, and before the start.
 	[[nodiscard]] const ControlPlane *control_plane() const

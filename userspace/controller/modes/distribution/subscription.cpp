@@ -264,7 +264,7 @@ Subscription::Health Subscription::health() const
 		     now.has_foreign_parent ? "it signs with another key: see `neuwerkctl nodes list` there"
 		     : now.is_connected     ? "it is cut off itself"
 					    : now.last_error);
-	Health health{now.report.has_release(), now.report.is_draining()};
+	Health health{now.report.has_release(), now.is_drained_by_directive};
 	health.warning = joined_faults(
 		{reload_error_of(now.report), now.lists_error, now.deferral, now.cut_off_since ? cut_off : "",
 		 certificate_warning(tls_, deps_.now_ms()), relay_ ? relay_->fault() : ""});
