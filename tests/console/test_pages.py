@@ -259,6 +259,17 @@ class Console(LiveTest):
         browser.see("Nothing is blocked")
         self.await_passing(CLONE._replace(client="10.0.0.12"))
 
+    def test_the_node_is_drained_from_the_overview(self) -> None:
+        self.addCleanup(self.appliance.ctl, "drain", "--undo")
+        self.browser.go("/", "Drain")
+        self.browser.click("Drain")
+        self.browser.click("Drain", "[type=submit]")
+        self.browser.see("An administrator has drained this node. Open flows:")
+        self.assertEqual(self.appliance.http("/ready/dataplane")[0], 503)
+        self.browser.click("Undo drain")
+        self.browser.see_no("An administrator has drained")
+        self.appliance.await_ready("/ready/dataplane")
+
     def test_settings_are_stored(self):
         browser = self.browser
         browser.go("/settings")

@@ -202,6 +202,7 @@ export interface ApiSchemas {
 	NamedPolicy?: NamedPolicy;
 	NamedPolicyGroup?: NamedPolicyGroup;
 	Nat?: Nat;
+	NodeDrain?: NodeDrain;
 	NodeError?: NodeError;
 	NodeStatus?: NodeStatus;
 	OwnNode?: OwnNode;
@@ -2038,6 +2039,27 @@ export interface Nat {
 		 */
 		ports_per_remote: number;
 	}[];
+}
+export interface NodeDrain {
+	drained: boolean;
+	reasons: ("operator" | "control_plane" | "stop")[];
+	/**
+	 * the node is drained, the delay has passed and no flow is open
+	 */
+	finished: boolean;
+	/**
+	 * the rest of balancer.drain_delay_secs
+	 */
+	delay_left_secs: number;
+	/**
+	 * null if the node is not drained or its poller does not answer
+	 */
+	open_flows: number | null;
+	/**
+	 * counting has stopped at open_flows
+	 */
+	open_flows_capped: boolean;
+	warnings: string[];
 }
 export interface NodeStatus {
 	version: string;

@@ -1,6 +1,6 @@
 // Answers the first questions of an incident: is the node ready, what passes, what is denied, and what changed last.
 import { withQuery } from "../../lib/api";
-import type { DeniedCount, NodeStatus, OwnNode, Talker, TrafficHistory } from "../../lib/api_types";
+import type { DeniedCount, NodeDrain, NodeStatus, OwnNode, Talker, TrafficHistory } from "../../lib/api_types";
 import { compact, exact, identifierAsWords, withUnit } from "../../lib/format";
 import { useGet } from "../../lib/resource";
 import { setParameters, useParameter } from "../../lib/router";
@@ -14,6 +14,7 @@ import { ClusterSummary } from "../cluster/cluster_info";
 import { PairSummary } from "../cluster/pair";
 import { useRevisions } from "../policy/status";
 import { TrafficChart } from "./chart";
+import { DrainButton, DrainSummary } from "./drain";
 import { RANGES_S, type Range, REFRESH_MS, useHistory } from "./history";
 import { Readiness } from "./readiness";
 
@@ -131,6 +132,8 @@ export function Overview() {
 	const range = Object.hasOwn(RANGES_S, wanted) ? (wanted as Range) : "15m";
 	const status = useGet<NodeStatus>("status", REFRESH_MS);
 	const node = useGet<OwnNode>("node").data;
+	const drain = useGet<NodeDrain>("node/drain", REFRESH_MS);
+	const isInPair = !!status.data?.checks.some((check) => check.name === "pair");
 	const history = useHistory(range);
 	const denied = useGet<Envelope<DeniedCount>>(withQuery("traffic/denied", { range, limit: RANKING_ROWS }), REFRESH_MS);
 	const topDenied = (kind: string, filterKey: string) => (
@@ -151,14 +154,18 @@ export function Overview() {
 			title="Overview"
 			note={node && `Node ${node.name}`}
 			actions={
-				<Segments label="Period" options={RANGE_NAMES} value={range} onChange={(range) => setParameters({ range })} />
+				<>
+					<DrainButton drain={drain} isInPair={isInPair} />
+					<Segments label="Period" options={RANGE_NAMES} value={range} onChange={(range) => setParameters({ range })} />
+				</>
 			}
 		>
 			<div class="grid">
 				<div class="card">
 					<Readiness status={status} />
 				</div>
-				{status.data?.checks.some((check) => check.name === "pair") && <PairSummary />}
+				<DrainSummary drain={drain} />
+				{isInPair && <PairSummary />}
 				{nodeRole.value === "member" && <ClusterSummary />}
 				<div class="card">
 					<LastChange />
