@@ -130,6 +130,8 @@ def _accounts(run: Session) -> None:
 
 
 def _settings(run: Session) -> None:
+    run("drain")
+    run("drain --undo")
     run("settings set performance-mode", "on")
     run("settings set threat-intel", "--enabled", "on", "--alert-threshold", "high")
     run("settings log-format", "plain", "--for", "1h")
