@@ -2,6 +2,7 @@
 from lab.appliance import eventually
 from lab.hosts import FAR, SERVER
 
+MANUAL_REQUEST = "curl --fail --silent --show-error --insecure --retry 20 --retry-connrefused https://127.0.0.1:8443/manual/"
 POLICY = """default_policy: deny
 source_groups:
   - {id: clients, mode: enforce, sources: {cidrs: [10.0.0.0/24]}, rules: [

@@ -4,7 +4,7 @@ import shutil
 import unittest
 
 import built
-from hostname_rule import POLICY, check_hostname_rule, check_http_rule, with_http_rule
+from hostname_rule import MANUAL_REQUEST, POLICY, check_hostname_rule, check_http_rule, with_http_rule
 from lab.appliance import eventually, main
 from lab.hosts import FAR, Host
 from lab.neighbourhood import Neighbourhood
@@ -44,6 +44,7 @@ class Archive(unittest.TestCase):
         self.start("--prefix '/srv/my programs/neuwerk'")
         self.apply(POLICY)
         check_hostname_rule(self.client)
+        self.assertIn("failover", self.shell(MANUAL_REQUEST))
         before = self.children()
         self.assertIn("/srv/my programs/neuwerk", self.shell("neuwerk/install && rm -r neuwerk"))
         eventually(lambda: self.children() != before, "a new poller")

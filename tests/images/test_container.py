@@ -6,7 +6,7 @@ import subprocess
 import unittest
 
 import built
-from hostname_rule import check_hostname_rule, check_http_rule, fetch, with_http_rule
+from hostname_rule import MANUAL_REQUEST, check_hostname_rule, check_http_rule, fetch, with_http_rule
 from lab.appliance import ROOT, main, shell
 from lab.guest_site import namespace, scratch
 from lab.hosts import APPLIANCE, FAR, SERVER, TcpServer
@@ -74,6 +74,7 @@ class Container(unittest.TestCase):
             process = self.start(without=PROXY_CAPABILITIES)
             check_hostname_rule(self.client, GATEWAY)
             built.run(*self.runc, "exec", self.name, *example_service()["healthcheck"]["test"][1:])
+            self.assertIn("failover", built.run("ip", "netns", "exec", "nw-oci-gate", *MANUAL_REQUEST.split()))
             self.stop(process, signal)
             self.assertEqual((process.returncode, fetch(self.client, "example.net")), (exit_code, ""))
 

@@ -8,6 +8,7 @@ import unittest
 from pathlib import Path
 
 import built
+from hostname_rule import MANUAL_REQUEST
 from image_vm import EXAMPLES, PATIENCE_S, TWO_CARDS, VIRTIO_BIOS, VIRTIO_UEFI, Hardware, ImageVm, Seed
 from lab.appliance import ROOT, eventually, main, measured, shell
 from lab.guest_site import ALLOWED, DENIED, Site, scratch
@@ -86,6 +87,7 @@ class Single(unittest.TestCase):
         for folder in ("/usr", "/boot"):
             self.assertIn(b"Read-only file system", vm.attempt(f"touch {folder}/x").stderr)
         self.check_sandbox(vm)
+        self.assertIn("failover", vm.run(MANUAL_REQUEST))
 
         vm.cut_power()
         vm.switch_on()
