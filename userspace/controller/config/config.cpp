@@ -118,14 +118,15 @@ Result<ConfigReader::Written> read_all(std::string_view yaml, Config &config, Co
 	if (!top)
 		return tl::unexpected(top.error());
 	config.dataplane.sizes.flow_lines_max = NW_FLOW_LINES_MAX; // also without the section
-	read_keys(*top, all_keys(config, draft));
+	const ConfigKeys keys = all_keys(config, draft);
+	read_keys(*top, keys);
 	// Errors in single keys are reported before conflicts between keys.
 	if (const auto read = top->finish(); !read)
 		return tl::unexpected(read.error());
 	config.passes_requests = draft.passes_requests.value_or(true);
 	for (const NatGroup &group : config.dataplane.nat.groups)
 		config.policy.nat_groups.push_back(group.name);
-	for (const ConfigKey &key : idle_keys(config, draft))
+	for (const ConfigKey &key : keys)
 		if (key.options.status == KeyStatus::ignored && top->written().contains(key.path))
 			config.warnings.push_back(text(key.path, " has no effect (line ",
 						       top->written().at(key.path), "): ", key.meaning));
@@ -172,9 +173,7 @@ Result<std::string> explain_config(std::string_view yaml, const ClusterFlags &fl
 	Config config{.flags = flags, .sections = sections};
 	ConfigDraft draft;
 	return read_all(yaml, config, draft).map([&](const ConfigReader::Written &written) {
-		ConfigPage page(written);
-		explain_keys(page, all_keys(config, draft));
-		return page.text_of();
+		return explain_keys(all_keys(config, draft), written);
 	});
 }
 

@@ -6,56 +6,44 @@
 #include "base/node_endpoint.h"
 #include "base/text.h"
 #include "store/consensus/leader_timeout.h"
-#include "controller/config/config_cluster_keys.h"
-#include "controller/config/config_distribution.h"
 #include "controller/config/config_sections.h"
 
 #include <algorithm>
+#include <array>
 
 namespace neuwerk::daemon {
 
 namespace {
 
+// Returns the name under which the operator gave a key of the store, or else its short path.
+std::string name_of(const ClusterKeys &keys, const std::string &key)
+{
+	return keys.names.contains(key) ? keys.names.at(key) : "cluster." + key;
+}
+
 // The name of a key or flag that makes this node a member; empty: none does.
 std::string switch_of(const ClusterKeys &keys)
 {
-	std::string name;
-	const auto look = [&](const auto &key) {
-		if (key && name.empty())
-			name = key->name;
-	};
-	look(keys.bind);
-	look(keys.join_bind);
-	look(keys.advertise);
-	look(keys.join_seeds);
-	look(keys.data_directory);
-	look(keys.node_id_path);
-	look(keys.token_path);
-	if (name.empty() && keys.role && keys.role->value == ClusterRole::control_plane)
-		name = keys.role->name;
-	return name;
+	for (const char *key :
+	     {"bind", "join_bind", "advertise", "join_seed", "data_dir", "node_id_path", "token_path"})
+		if (keys.names.contains(key))
+			return keys.names.at(key);
+	return keys.role == ClusterRole::control_plane ? "cluster.role" : "";
 }
 
 // Cluster settings on a standalone node are an error, because they indicate a mistake.
 Result<> check_standalone(const ClusterKeys &keys)
 {
-	std::string name;
-	for (const auto *key :
-	     {&keys.allow_loopback, &keys.migrate_from_local, &keys.migrate_force, &keys.migrate_verify})
-		if (*key && (*key)->value && name.empty())
-			name = (*key)->name;
-	if (keys.profile && name.empty())
-		name = keys.profile->name;
-	if (name.empty())
-		return {};
-	return refuse(text(name, ": no cluster is configured: add cluster.role: control_plane, or a bind, "
-				 "join_seed or path"));
-}
-
-template <typename Value>
-std::string name_of(const MaybeGiven<Value> &key, const char *otherwise)
-{
-	return key ? key->name : otherwise;
+	for (const auto &[key, is_set] : {std::pair("allow_loopback", keys.member.allow_loopback),
+					  {"migrate_from_local", keys.member.migrate_from_local},
+					  {"migrate_force", keys.member.migrate_force},
+					  {"migrate_verify", keys.member.migrate_verify},
+					  {"profile", keys.names.contains("profile")}})
+		if (is_set)
+			return refuse(text(name_of(keys, key),
+					   ": no cluster is configured: add cluster.role: "
+					   "control_plane, or a bind, join_seed or path"));
+	return {};
 }
 
 // `name` is a key of the file or a command-line flag.
@@ -79,14 +67,15 @@ bool is_elsewhere(const std::string &seed)
 
 Result<> check_listeners(const ClusterConfig &cluster, const ClusterKeys &keys)
 {
-	if (!keys.join_bind && cluster.bind.port == 65535)
-		return refuse_setting(keys.bind->name, "port 65535 leaves no port after it for the join "
-						       "listener: set cluster.join_bind");
+	if (!cluster.join_bind && cluster.bind.port == 65535)
+		return refuse_setting(name_of(keys, "bind"),
+				      "port 65535 leaves no port after it for the join "
+				      "listener: set cluster.join_bind");
 	const Endpoint join = join_bind_of(cluster);
 	const bool is_same_address = join.address == cluster.bind.address || join.address.is_unspecified() ||
 				     cluster.bind.address.is_unspecified();
 	if (is_same_address && join.port == cluster.bind.port)
-		return refuse_setting(name_of(keys.join_bind, "cluster.join_bind"),
+		return refuse_setting(name_of(keys, "join_bind"),
 				      text(format_endpoint(join),
 					   " is taken by the cluster listener: choose another port"));
 	return {};
@@ -95,25 +84,25 @@ Result<> check_listeners(const ClusterConfig &cluster, const ClusterKeys &keys)
 // Other members cannot reach a node that advertises a loopback address.
 Result<> check_advertised(const ClusterConfig &cluster, const ClusterKeys &keys)
 {
-	if (!keys.advertise && cluster.bind.address.is_unspecified())
-		return refuse(text("cluster.advertise: missing: ", keys.bind->name, ' ',
+	if (!keys.names.contains("advertise") && cluster.bind.address.is_unspecified())
+		return refuse(text("cluster.advertise: missing: ", name_of(keys, "bind"), ' ',
 				   format_endpoint(cluster.bind),
 				   " is a wildcard address; set the address that other nodes connect to"));
 	const auto advertised = parse_node_endpoint(cluster.advertise);
 	if (!advertised || !is_loopback(advertised->host) || cluster.allow_loopback)
 		return {};
-	const std::string name = name_of(keys.advertise, "cluster.advertise");
+	const std::string name = name_of(keys, "advertise");
 	const std::string fault =
 		text(cluster.advertise, " is a loopback address, which other nodes cannot reach");
 	constexpr const char *remedy = ": set an address of this node, or cluster.allow_loopback: true when "
 				       "all nodes run on one host";
 	if (!cluster.bind.address.is_loopback())
-		return refuse_setting(name,
-				      text(fault, " though ", keys.bind->name, " is open to them", remedy));
+		return refuse_setting(
+			name, text(fault, " though ", name_of(keys, "bind"), " is open to them", remedy));
 	for (const std::string &seed : cluster.join_seeds)
 		if (is_elsewhere(seed))
-			return refuse_setting(
-				name, text(fault, ", and ", keys.join_seeds->name, " names ", seed, remedy));
+			return refuse_setting(name, text(fault, ", and ", name_of(keys, "join_seed"),
+							 " names ", seed, remedy));
 	return {};
 }
 
@@ -121,56 +110,43 @@ Result<> check_advertised(const ClusterConfig &cluster, const ClusterKeys &keys)
 Result<> check_migration(const ClusterConfig &cluster, const ClusterKeys &keys)
 {
 	if (cluster.migrate_from_local && !cluster.join_seeds.empty())
-		return refuse(text(keys.migrate_from_local->name, ": conflicts with ", keys.join_seeds->name,
+		return refuse(text(name_of(keys, "migrate_from_local"), ": conflicts with ",
+				   name_of(keys, "join_seed"),
 				   ": only the node that creates the cluster can migrate its records"));
-	for (const auto *key : {&keys.migrate_force, &keys.migrate_verify})
-		if (*key && (*key)->value && !cluster.migrate_from_local)
-			return refuse(text((*key)->name, ": has no effect without "
-							 "cluster.migrate_from_local: true"));
+	if ((cluster.migrate_force || cluster.migrate_verify) && !cluster.migrate_from_local)
+		return refuse(text(name_of(keys, cluster.migrate_force ? "migrate_force" : "migrate_verify"),
+				   ": has no effect without cluster.migrate_from_local: true"));
 	return {};
 }
 
 // With fewer voters than the minimum, no voter could ever be removed.
-Result<> check_voters(const ClusterKeys &keys)
+Result<> check_voters(const ClusterConfig &cluster)
 {
-	if (keys.desired_voters == 0 || keys.desired_voters >= keys.min_voters)
+	if (cluster.desired_voters >= cluster.min_voters)
 		return {};
-	return refuse(text("integration.membership.desired_voters: ", keys.desired_voters,
-			   " is less than min_voters, ", keys.min_voters, ": raise it, or set ",
-			   "integration.membership.min_voters to ", keys.desired_voters, " at most"));
+	return refuse(text("integration.membership.desired_voters: ", cluster.desired_voters,
+			   " is less than min_voters, ", cluster.min_voters, ": raise it, or set ",
+			   "integration.membership.min_voters to ", cluster.desired_voters, " at most"));
 }
 
-ClusterConfig cluster_of(const ClusterKeys &keys, const std::string &state)
+// Fills the defaults that depend on other keys.
+void complete(ClusterConfig &cluster, const std::string &state)
 {
-	const ClusterConfig defaults;
-	const auto or_default = [](const auto &key, const auto &otherwise) {
-		return key ? key->value : otherwise;
-	};
-	ClusterConfig cluster;
-	cluster.bind = or_default(keys.bind, defaults.bind);
-	if (keys.join_bind)
-		cluster.join_bind = keys.join_bind->value;
-	cluster.advertise = or_default(keys.advertise, format_endpoint(cluster.bind));
-	cluster.allow_loopback = or_default(keys.allow_loopback, false);
-	cluster.join_seeds = or_default(keys.join_seeds, std::vector<std::string>{});
-	cluster.data_directory = or_default(keys.data_directory, state + "/cluster");
-	cluster.node_id_path = or_default(keys.node_id_path, state + "/node_id");
-	cluster.token_path = or_default(keys.token_path, state + "/bootstrap-token");
-	cluster.migrate_from_local = or_default(keys.migrate_from_local, false);
-	cluster.migrate_force = or_default(keys.migrate_force, false);
-	cluster.migrate_verify = or_default(keys.migrate_verify, false);
-	cluster.profile = or_default(keys.profile, ClusterProfile::lan);
-	cluster.min_voters = keys.min_voters;
-	cluster.desired_voters = keys.desired_voters != 0
-					 ? keys.desired_voters
-					 : std::max(defaults.desired_voters, keys.min_voters);
-	cluster.certificate_life_s = keys.certificate_life_s;
-	return cluster;
+	if (cluster.advertise.empty())
+		cluster.advertise = format_endpoint(cluster.bind);
+	if (cluster.data_directory.empty())
+		cluster.data_directory = state + "/cluster";
+	if (cluster.node_id_path.empty())
+		cluster.node_id_path = state + "/node_id";
+	if (cluster.token_path.empty())
+		cluster.token_path = state + "/bootstrap-token";
+	if (cluster.desired_voters == 0)
+		cluster.desired_voters = std::max(ClusterConfig().desired_voters, cluster.min_voters);
 }
 
 } // namespace
 
-Result<> settle_cluster(ClusterKeys keys, Config &config)
+Result<> settle_cluster(ClusterKeys &keys, Config &config)
 {
 	if (const auto laid = lay_over(config.flags, keys); !laid)
 		return laid;
@@ -178,15 +154,16 @@ Result<> settle_cluster(ClusterKeys keys, Config &config)
 	const std::string name = switch_of(keys);
 	if (name.empty())
 		return check_standalone(keys);
-	if (keys.role && keys.role->value != ClusterRole::control_plane)
-		return refuse(text(keys.role->name, keys.subscription ? ": data_plane" : ": standalone",
+	if (keys.role && keys.role != ClusterRole::control_plane)
+		return refuse(text("cluster.role: ", keys.subscription ? "data_plane" : "standalone",
 				   " conflicts with ", name,
 				   ", which makes this node a member: remove one of the two"));
-	const ClusterConfig cluster = cluster_of(keys, config.paths.state);
+	ClusterConfig &cluster = keys.member;
+	complete(cluster, config.paths.state);
 	const auto checked = check_listeners(cluster, keys)
 				     .and_then([&] { return check_advertised(cluster, keys); })
 				     .and_then([&] { return check_migration(cluster, keys); })
-				     .and_then([&] { return check_voters(keys); });
+				     .and_then([&] { return check_voters(cluster); });
 	if (checked)
 		config.cluster = cluster;
 	return checked;
@@ -214,15 +191,7 @@ consensus::Timing timing_of(ClusterProfile profile)
 
 std::string_view profile_name(ClusterProfile profile)
 {
-	switch (profile) {
-	case ClusterProfile::lan:
-		return "lan";
-	case ClusterProfile::reference:
-		return "reference";
-	case ClusterProfile::wan:
-		return "wan";
-	}
-	return {};
+	return std::array{"lan", "reference", "wan"}.at(static_cast<std::size_t>(profile));
 }
 
 } // namespace neuwerk::daemon

@@ -7,6 +7,7 @@
 #include <net/if.h>
 
 #include <algorithm>
+#include <array>
 #include <bit>
 
 namespace neuwerk::daemon {
@@ -15,17 +16,20 @@ namespace {
 
 constexpr std::uint32_t timeout_max_s = 28'800; // abi/config.h: last_seen_ticks wraps at 18 h
 constexpr std::uint32_t table_size_min = 1U << 10, policy_size_max = 1U << 22;
+constexpr std::array side_names{"unused", "inside", "outside", "both"}; // by nw_side
 
-ConfigKeys port_keys(dataplane::PortSpec &port)
+ConfigKeys port_keys(dataplane::PortSpec &port, const DataplaneConfig &config)
 {
 	using enum dataplane::PortMode;
+	const auto uplink = std::ranges::find(config.uplinks, port.interface, &UplinkNat::interface);
+	const bool has_snat = uplink != config.uplinks.end();
 	// clang-format off
 	return {
-		{"dataplane.ports[].interface", setting::parsed(port.interface, "interface name", parse_interface), "It must be unique in the list.", {.fallback = "required"}},
+		{"dataplane.ports[].interface", setting::parsed(port.interface, "interface name", parse_interface).shows(yaml_scalar(port.interface)), "It must be unique in the list.", {.fallback = "required"}},
 		{"dataplane.ports[].side", side_value(port.side), "`inside` faces the clients, and its packets are evaluated against the policy. `outside` accepts only packets of existing flows and those that an [inbound rule](policy.md#inbound-rules) allows. With `both`, the packet's addresses determine its direction.", {.fallback = "required"}},
 		{"dataplane.ports[].mode", setting::choice(port.mode, {{mode_name(automatic), automatic}, {mode_name(native), native}, {mode_name(generic), generic}}), "The [XDP mode](../network/interfaces.md#modes)."},
-		{"dataplane.ports[].zero_copy", setting::flag(port.zero_copy), "Lets the poller use [AF_XDP zero copy](../network/interfaces.md#every-interface) on this port in native mode."},
-		{"dataplane.ports[].snat", setting::string("addresses").list(NW_EXTERNAL_LIMIT), "The external IPv4 addresses of a [further uplink](../network/nat.md#several-uplinks), or one of `auto`, `shared` and `none`.", {.fallback = "`shared` if `dataplane.snat` is an address, otherwise as `dataplane.snat`"}},
+		{"dataplane.ports[].zero_copy", setting::flag(port.zero_copy), "Lets the poller use [AF_XDP zero copy](../network/interfaces.md#every-interface) on this port in native mode.", {.is_hidden = !port.zero_copy}},
+		{"dataplane.ports[].snat", setting::string("addresses").list(NW_EXTERNAL_LIMIT).shows(has_snat ? yaml_uplink_nat(*uplink) : ""), "The external IPv4 addresses of a [further uplink](../network/nat.md#several-uplinks), or one of `auto`, `shared` and `none`.", {.fallback = "`shared` if `dataplane.snat` is an address, otherwise as `dataplane.snat`", .is_hidden = !has_snat}},
 	};
 	// clang-format on
 }
@@ -33,7 +37,7 @@ ConfigKeys port_keys(dataplane::PortSpec &port)
 void read_port(ConfigReader &port, DataplaneConfig &out)
 {
 	dataplane::PortSpec spec{.interface = {}, .side = NW_SIDE_UNUSED};
-	read_keys(port, port_keys(spec), "dataplane.ports[].");
+	read_keys(port, port_keys(spec, out), "dataplane.ports[].");
 	if (spec.interface.empty())
 		port.refuse("", "interface is missing");
 	if (spec.side == NW_SIDE_UNUSED)
@@ -47,13 +51,8 @@ void read_port(ConfigReader &port, DataplaneConfig &out)
 KeyValue ports_value(DataplaneConfig &out)
 {
 	std::vector<std::string> shown;
-	for (const dataplane::PortSpec &port : out.ports) {
-		const auto uplink = std::ranges::find(out.uplinks, port.interface, &UplinkNat::interface);
-		shown.push_back(
-			text("{interface: ", yaml_scalar(port.interface), ", side: ", side_name(port.side),
-			     ", mode: ", mode_name(port.mode), port.zero_copy ? ", zero_copy: true" : "",
-			     uplink == out.uplinks.end() ? "" : ", snat: " + yaml_uplink_nat(*uplink), '}'));
-	}
+	for (dataplane::PortSpec &port : out.ports)
+		shown.push_back(yaml_entry(port_keys(port, out)));
 	return setting::entries(NW_PORT_LIMIT)
 		.shows(yaml_list(shown))
 		.read_by([&out](ConfigReader &in, auto name) {
@@ -69,14 +68,13 @@ void read_flow_lines(ConfigReader &dataplane, dataplane::Sizes &sizes)
 {
 	const auto read = [&](const char *key, std::uint32_t &lines, std::uint32_t least,
 			      std::uint32_t most) {
-		const bool is_given = dataplane.number(key, lines, least, most);
+		setting::number(lines, least, most).read(dataplane, key);
 		if (!std::has_single_bit(lines))
 			dataplane.refuse(key, text(lines, " is not a power of two"));
-		return is_given;
 	};
-	const bool has_size = read("flow_lines", sizes.flow_lines, table_size_min, NW_FLOW_LINES_MAX);
+	read("flow_lines", sizes.flow_lines, table_size_min, NW_FLOW_LINES_MAX);
 	const std::uint32_t most = dataplane::most_flow_lines(sizes.flow_lines);
-	sizes.flow_lines_max = has_size ? sizes.flow_lines : most;
+	sizes.flow_lines_max = dataplane.has("flow_lines") ? sizes.flow_lines : most;
 	read("flow_lines_max", sizes.flow_lines_max, sizes.flow_lines, most);
 }
 
@@ -130,8 +128,8 @@ ConfigKeys size_keys(DataplaneConfig &out)
 
 KeyValue side_value(nw_side &out)
 {
-	return setting::choice(
-		out, {{"inside", NW_SIDE_INSIDE}, {"outside", NW_SIDE_OUTSIDE}, {"both", NW_SIDE_BOTH}});
+	const auto named = [](nw_side side) { return std::pair(std::string(side_name(side)), side); };
+	return setting::choice(out, {named(NW_SIDE_INSIDE), named(NW_SIDE_OUTSIDE), named(NW_SIDE_BOTH)});
 }
 
 Result<std::string> parse_interface(const std::string &written)
@@ -146,12 +144,10 @@ ConfigKeys dataplane_keys(Config &config)
 {
 	static dataplane::PortSpec default_port{};
 	DataplaneConfig &out = config.dataplane;
-	const auto read_idle = [&config](ConfigReader &dataplane) { read_idle_dataplane(dataplane, config); };
 	// clang-format off
 	return join_keys({{
-		{"dataplane", setting::mapping().checked_by(read_idle), ""},
 		{"dataplane.ports", ports_value(out), "The data ports, which must cover both sides. A control plane, a data plane and a member of a fabric can run without any.", {.aliases = {"bootstrap.data_interface"}}},
-	}, port_keys(default_port), nat_keys(out), admission_keys(out.admission), timeout_keys(out.timeouts), {
+	}, port_keys(default_port, out), nat_keys(out), admission_keys(out.admission), timeout_keys(out.timeouts), {
 		{"dataplane.ipv6", setting::flag(out.ipv6), "Filters and routes [IPv6](../network/ipv6.md), without NAT. When `false`, IPv6 is dropped.", {.after = "dataplane.host_services"}},
 	}, host_service_keys(out), {
 		{"dataplane.allow_lockout", setting::flag(out.allow_lockout), "Lets `neuwerkd` start even if that [cuts off access to the host](../network/host.md#lockout-protection)."},
@@ -161,17 +157,7 @@ ConfigKeys dataplane_keys(Config &config)
 
 std::string_view side_name(nw_side side)
 {
-	switch (side) {
-	case NW_SIDE_INSIDE:
-		return "inside";
-	case NW_SIDE_OUTSIDE:
-		return "outside";
-	case NW_SIDE_BOTH:
-		return "both";
-	case NW_SIDE_UNUSED:
-		break;
-	}
-	return "unused";
+	return side_names.at(side);
 }
 
 const dataplane::PortSpec &outside_port(const DataplaneConfig &config)

@@ -1,11 +1,10 @@
 // Declares the sections cluster.control_plane and cluster.data_plane of config.yaml.
-#include "controller/config/config_distribution.h"
+#include "controller/config/config_sections.h"
 
 #include "base/node_endpoint.h"
 #include "base/text.h"
 #include "cluster/enrolment/enrolment.h"
 #include "base/crypto/crypto.h"
-#include "controller/config/config_sections.h"
 #include "cluster/distribution/protocol.h"
 
 #include <algorithm>
@@ -179,21 +178,17 @@ ConfigKeys distribution_keys(const Config &config)
 	ConfigKeys keys =
 		join_keys({hidden_if(!config.publication, publication_keys(publication, draft)),
 			   hidden_if(!config.subscription, subscription_keys(subscription, draft))});
-	for (ConfigKey &key : keys) {
+	for (ConfigKey &key : keys)
 		key.options.shown_as =
 			"cluster.distribution" + key.path.substr(key.path.find('.', sizeof "cluster"));
-		key.value.read = nullptr;
-		key.value.check = nullptr;
-	}
-	return keys;
+	return read_elsewhere(std::move(keys));
 }
 
 void read_distribution(ConfigReader &cluster, ClusterKeys &out)
 {
-	const bool is_enrolled = out.bind || out.advertise;
-	const ClusterRole role = out.role      ? out.role->value
-				 : is_enrolled ? ClusterRole::control_plane
-					       : ClusterRole::standalone;
+	const bool is_enrolled = out.names.contains("bind") || out.names.contains("advertise");
+	const ClusterRole role =
+		out.role.value_or(is_enrolled ? ClusterRole::control_plane : ClusterRole::standalone);
 	const bool is_data_plane = role == ClusterRole::data_plane;
 	const std::string_view own = is_data_plane ? "data_plane" : "control_plane";
 	for (const std::string_view key : {"control_plane", "data_plane", "distribution"})

@@ -14,27 +14,41 @@ namespace {
 
 constexpr std::size_t peer_limit_count = 256, service_name_limit_count = 16, public_key_bytes = 32;
 
+struct FabricDraft {
+	FabricConfig made;
+	bool is_of_clusters = false, is_disabled = false, uses_dns = false, carries_records = false;
+};
+
 void need(ConfigReader &section, std::string_view key, bool is_there)
 {
 	if (!is_there && section.finish()) // A misspelt key is reported first.
 		section.refuse("", text(key, " is missing"));
 }
 
-bool read_address(ConfigReader &section, std::string_view key,
-		  const std::function<Result<>(const FabricAddress &)> &take)
+// A mapping that must have `key`.
+KeyValue mapping_with(const char *key)
 {
-	return section.scalar(key, [&](const std::string &written) {
-		return parse_fabric_address(written).and_then(take);
+	return setting::mapping().checked_by(
+		[key](ConfigReader &section) { need(section, key, section.has(key)); });
+}
+
+KeyValue address_value(FabricConfig &out, Result<> (*take)(const FabricAddress &, FabricConfig &),
+		       const char *words = "address")
+{
+	return setting::string(words).parsed_by([&out, take](const std::string &written) {
+		return parse_fabric_address(written).and_then(
+			[&](const auto &given) { return take(given, out); });
 	});
 }
 
-Result<> take_bind(const FabricAddress &given, std::optional<Endpoint> &out)
+template <std::optional<Endpoint> FabricConfig::*Listener>
+Result<> take_bind(const FabricAddress &given, FabricConfig &out)
 {
 	const auto address = parse_address(given.host);
 	if (!address || given.is_websocket)
 		return refuse(text('\'', format_fabric_address(given),
 				   "' is not an address of this host to listen on"));
-	out = Endpoint{*address, given.port};
+	out.*Listener = Endpoint{*address, given.port};
 	return {};
 }
 
@@ -57,19 +71,39 @@ Result<> take_peer(const FabricAddress &given, FabricConfig &out)
 	return check_reachable(given);
 }
 
-bool read_shared_keys(ConfigReader &section, std::string_view key, FabricConfig &out)
+Result<> take_membership(const FabricAddress &given, FabricConfig &out)
 {
-	section.scalars(key, fabric::shared_key_limit_count, [&](const std::string &written) -> Result<> {
+	return given.is_websocket ? take_advertised(given, out) : take_bind<&FabricConfig::bind>(given, out);
+}
+
+template <bool IsWebsocket>
+Result<> take_further_address(const FabricAddress &given, FabricConfig &out)
+{
+	if (given.is_websocket != IsWebsocket || !out.bind)
+		return refuse("`advertise` must be host:port and `websocket` a URL; both "
+			      "require a `membership` that is not a URL");
+	return take_advertised(given, out);
+}
+
+std::string yaml_address(const std::optional<FabricAddress> &address)
+{
+	return yaml_or_null(address ? format_fabric_address(*address) : "");
+}
+
+// `config explain` hides the keys that are written in the file.
+KeyValue shared_keys_value(FabricConfig &out)
+{
+	const auto parse = [&out](const std::string &written) -> Result<std::string> {
 		if (std::ranges::count(out.keys, written) != 0)
 			return refuse("duplicate entry");
-		out.keys.push_back(written);
-		if (const auto name = secret_name_of(written))
-			return is_plain_name(*name)
-				       ? Result<>()
-				       : refuse(text("the name of a secret has ", plain_name_rule));
-		return fabric::parse_shared_key(written).map([](const std::string &) {});
-	});
-	return !out.keys.empty();
+		const auto name = secret_name_of(written);
+		if (name && !is_plain_name(*name))
+			return refuse(text("the name of a secret has ", plain_name_rule));
+		return name ? written
+			    : fabric::parse_shared_key(written).map([&](const auto &) { return written; });
+	};
+	const auto hide = [](const std::string &key) { return secret_name_of(key) ? key : "(hidden)"; };
+	return setting::list(out.keys, fabric::shared_key_limit_count, "keys", parse, hide);
 }
 
 Result<> add_signer(FabricConfig &out, const std::string &written)
@@ -87,108 +121,133 @@ Result<> add_signer(FabricConfig &out, const std::string &written)
 }
 
 // A knot file has these keys too.
-ConfigKeys option_keys(FabricConfig &out)
+ConfigKeys option_keys(FabricDraft &draft)
 {
+	FabricConfig &out = draft.made;
+	std::vector<std::string> signers(out.accepts_all_signers ? 1 : 0, "members");
+	std::ranges::transform(out.signers, std::back_inserter(signers), crypto::to_base64);
 	// clang-format off
 	return {
+		{"fabrics[].records", setting::flag(draft.carries_records), "The fabric replicates the policy, accounts and settings as a [leaderless cluster](../cluster/leaderless.md). Only one fabric can do so, and only on a node without the section `cluster`.", {.aliases = {"server.cluster.records"}, .after = "fabrics[].name"}},
 		{"fabrics[].compression", setting::flag(out.compresses), "Compresses messages. Members can use different values.", {.aliases = {"server.cluster.compression"}}},
 		{"fabrics[].tcp_only", setting::flag(out.is_tcp_only), "Uses TCP instead of UDP. Members can use different values.", {.aliases = {"server.cluster.tcp_only"}}},
 		{"fabrics[].strict_transport", setting::flag(out.is_strict), "The node connects only over the transports (TCP, WebSocket) on which it also listens.", {.aliases = {"server.cluster.strict_transport"}}},
 		{"fabrics[].same_release", setting::flag(out.requires_same_release), "Rejects members with a different major or minor version.", {.aliases = {"server.cluster.same_release"}}},
 		{"fabrics[].required", setting::flag(out.is_required), "`/ready` fails while the node is not a member or none of its peers answers.", {.aliases = {"server.cluster.required"}}},
-		{"fabrics[].event_acl", setting::string("signers").list(FabricConfig::signer_limit_count).parsed_by(std::bind_front(add_signer, std::ref(out))), "The [trusted signers](../cluster/fabric.md#who-is-trusted) besides this node's own. The value `members` trusts every node that has the shared key. A list without it turns [trust in the key](../cluster/fabric.md#trust-in-the-shared-key) off.", {.aliases = {"server.cluster.event_acl"}}},
+		{"fabrics[].event_acl", setting::string("signers").list(FabricConfig::signer_limit_count).parsed_by(std::bind_front(add_signer, std::ref(out))).shows(yaml_scalars(signers)), "The [trusted signers](../cluster/fabric.md#who-is-trusted) besides this node's own. The value `members` trusts every node that has the shared key. A list without it turns [trust in the key](../cluster/fabric.md#trust-in-the-shared-key) off.", {.aliases = {"server.cluster.event_acl"}, .is_hidden = !out.has_event_acl}},
 	};
 	// clang-format on
 }
 
-void read_options(ConfigReader &section, FabricConfig &out)
+Result<Endpoint> parse_dns_server(const std::string &written)
 {
-	read_keys(section, option_keys(out), "fabrics[].");
-	out.has_event_acl = section.has("event_acl");
+	const auto address = parse_address(written);
+	return address ? Endpoint{*address, 53} : parse_endpoint(written);
 }
 
-KeyValue poll_interval_value(FabricConfig &out)
+Result<std::string> parse_service_name(const std::string &written)
 {
-	return setting::interval(out.poll_interval, std::chrono::seconds(1), std::chrono::hours(1));
+	if (!written.starts_with('_'))
+		return refuse(text('\'', written, "' is not a name such as _neuwerk._tcp.example.net"));
+	return written;
 }
 
-void read_addresses_of(ConfigReader &addresses, bool needs_data, FabricConfig &out)
+ConfigKeys discovery_keys(FabricDraft &draft)
 {
-	const bool has_membership = read_address(addresses, "membership", [&](const FabricAddress &given) {
-		return given.is_websocket ? take_advertised(given, out) : take_bind(given, out.bind);
-	});
-	const bool has_data = read_address(addresses, "data", [&](const FabricAddress &given) {
-		return take_bind(given, out.data_bind);
-	});
-	for (const std::string_view key : {"advertise", "websocket"})
-		read_address(addresses, key, [&](const FabricAddress &given) -> Result<> {
-			if (given.is_websocket != (key == "websocket") || !out.bind)
-				return refuse("`advertise` must be host:port and `websocket` a URL; both "
-					      "require a `membership` that is not a URL");
-			return take_advertised(given, out);
-		});
-	need(addresses, "membership", has_membership);
-	need(addresses, "data", has_data || !needs_data || !out.bind);
-	if (out.data_bind && out.bind == out.data_bind)
-		out.data_bind.reset();
-}
-
-void read_services(ConfigReader &dns, FabricConfig &out)
-{
-	dns.scalar("dnsAddress", [&](const std::string &written) {
-		const auto address = parse_address(written);
-		return (address ? Endpoint{*address, 53} : parse_endpoint(written))
-			.map([&](const Endpoint &server) { out.dns_server = server; });
-	});
-	poll_interval_value(out).read(dns, "pollInterval");
-	dns.scalars("names", service_name_limit_count, [&](const std::string &written) -> Result<> {
-		out.service_names.push_back(written);
-		return written.starts_with('_')
-			       ? Result<>()
-			       : refuse(text('\'', written,
-					     "' is not a name such as _neuwerk._tcp.example.net"));
-	});
-	need(dns, "names", !out.service_names.empty());
-}
-
-void read_discovery(ConfigReader &discovery, FabricConfig &out)
-{
-	std::string method;
-	discovery.scalar("method", [&](const std::string &written) -> Result<> {
-		method = written;
-		return method == "static" || method == "srvdns"
-			       ? Result<>()
-			       : refuse(text('\'', written, "' is not static or srvdns"));
-	});
-	const auto read_endpoints = [&](ConfigReader &endpoints) {
-		need(endpoints, "membership",
-		     read_address(endpoints, "membership",
-				  [&](const FabricAddress &given) { return take_peer(given, out); }));
+	FabricConfig &out = draft.made;
+	const auto check_method = [&draft](ConfigReader &discovery) {
+		const char *own = draft.uses_dns ? "srvDNS" : "static",
+			   *other = draft.uses_dns ? "static" : "srvDNS";
+		need(discovery, "method", discovery.has("method"));
+		need(discovery, own, discovery.has(own));
+		if (discovery.has(other))
+			discovery.refuse(other, text("conflicts with method ", lower(own)));
 	};
-	const auto read_node = [&](ConfigReader &node) {
-		need(node, "endpoints", node.section("endpoints", read_endpoints));
+	const auto read_node = [&draft](ConfigReader &node) {
+		read_keys(node, discovery_keys(draft), "fabrics[].discovery.static.nodes[].");
+		need(node, "endpoints", node.has("endpoints"));
 	};
-	const bool has_list = discovery.section("static", [&](ConfigReader &list) {
-		need(list, "nodes", list.sections("nodes", peer_limit_count, read_node));
-	});
-	const bool has_dns = discovery.section("srvDNS", [&](ConfigReader &dns) { read_services(dns, out); });
-	need(discovery, "method", !method.empty());
-	need(discovery, method == "static" ? "static" : "srvDNS", method == "static" ? has_list : has_dns);
-	if (has_list && has_dns)
-		discovery.refuse(method == "static" ? "srvDNS" : "static",
-				 text("conflicts with method ", method));
+	std::vector<std::string> nodes;
+	for (const FabricAddress &peer : out.peers)
+		nodes.push_back(text("{endpoints: {membership: ", yaml_address(peer), "}}"));
+	const auto need_names = [&out](ConfigReader &dns) { need(dns, "names", !out.service_names.empty()); };
+	// clang-format off
+	return {
+		{"fabrics[].discovery", setting::mapping().checked_by(check_method), ""},
+		{"fabrics[].discovery.method", setting::choice(draft.uses_dns, {{"static", false}, {"srvdns", true}}), "How the node finds other members. `static` needs `discovery.static`, and `srvdns` needs `discovery.srvDNS`.", {.fallback = "none"}},
+		{"fabrics[].discovery.static", mapping_with("nodes"), ""},
+		{"fabrics[].discovery.static.nodes", setting::entries(peer_limit_count, read_node).shows(yaml_list(nodes)), "Some members of the fabric. The list can include this node.", {.is_hidden = draft.uses_dns}},
+		{"fabrics[].discovery.static.nodes[].endpoints", mapping_with("membership"), ""},
+		{"fabrics[].discovery.static.nodes[].endpoints.membership", address_value(out, take_peer), "Address of that member."},
+		{"fabrics[].discovery.srvDNS", setting::mapping().checked_by(need_names), ""},
+		{"fabrics[].discovery.srvDNS.names", setting::list(out.service_names, service_name_limit_count, "SRV names", parse_service_name), "SRV names that list members. The node contacts them in the order of their priorities. While DNS is unavailable, the node uses the last result.", {.after = "fabrics[].discovery.srvDNS.pollInterval", .is_hidden = !draft.uses_dns}},
+		{"fabrics[].discovery.srvDNS.dnsAddress", setting::parsed(out.dns_server, "`ADDRESS` or `ADDRESS:PORT`", parse_dns_server).shows(yaml_or_null(out.dns_server)), "DNS server for the SRV lookups.", {.fallback = "the system's resolver", .is_hidden = !draft.uses_dns}},
+		{"fabrics[].discovery.srvDNS.pollInterval", setting::interval(out.poll_interval, std::chrono::seconds(1), std::chrono::hours(1)), "Interval between SRV lookups.", {.is_hidden = !draft.uses_dns}},
+	};
+	// clang-format on
 }
 
-void read_records_key(ConfigReader &section, const std::string &fabric, bool carries_records, FabricList &out)
+ConfigKeys entry_keys(FabricDraft &draft)
 {
-	section.boolean("records", carries_records);
-	if (!carries_records)
+	FabricConfig &out = draft.made;
+	const auto read_name = [&out](ConfigReader &entry, auto) { read_plain_name(entry, out.name); };
+	const auto check_addresses = [&](ConfigReader &addresses) {
+		need(addresses, "membership", addresses.has("membership"));
+		need(addresses, "data", out.data_bind || !draft.is_of_clusters || !out.bind);
+		if (out.bind == out.data_bind)
+			out.data_bind.reset();
+	};
+	const auto need_key = [&out](ConfigReader &encryption) {
+		need(encryption, "psk", !out.keys.empty());
+	};
+	const KeyOptions required{.fallback = "required"};
+	// clang-format off
+	return join_keys({{
+		{"fabrics[].name", setting::string(std::string(plain_name_rule)).read_by(read_name).shows(yaml_scalar(out.name)), "It must be the same on every member.", required},
+		{"fabrics[].disabled", setting::flag(draft.is_disabled), "Disables the fabric. Caches and sessions that use it become local to the node.", {.is_hidden = true}},
+		{"fabrics[].addresses", setting::mapping().checked_by(check_addresses), ""},
+		{"fabrics[].addresses.membership", address_value(out, take_membership).shows(out.bind ? yaml_or_null(out.bind) : yaml_address(out.websocket)), "UDP and TCP listen address. With a `wss://` URL, the fabric opens no port, and members connect to the API listener at that URL.", required},
+		{"fabrics[].addresses.data", address_value(out, take_bind<&FabricConfig::data_bind>).shows(yaml_or_null(out.data_bind)), "TCP listen address for messages larger than 1,400 bytes.", {.is_hidden = !out.bind}},
+		{"fabrics[].addresses.advertise", address_value(out, take_further_address<false>).shows(yaml_address(out.advertise)), "Address at which other members reach `membership`. The node follows changes made by DHCP or DNS, a late address and a changed route.", {.fallback = "the local address that faces the peers", .is_hidden = !out.bind || !out.advertise}},
+		{"fabrics[].addresses.websocket", address_value(out, take_further_address<true>, "`wss://` URL").shows(yaml_address(out.websocket)), "URL of the API listener, for members that cannot connect over UDP or TCP.", {.is_hidden = !out.bind || !out.websocket}},
+	}, discovery_keys(draft), {
+		{"fabrics[].encryption", setting::mapping().checked_by(need_key), ""},
+		{"fabrics[].encryption.psk", shared_keys_value(out), "Shared key, as 64 hexadecimal digits, 44 base64 characters or 32 plain characters. Prefer a [secret](../cluster/fabric.md#secrets) to a literal key. In a list, the primary key comes first.", required},
+		{"fabrics[].encryption.nodeKey.file", setting::path(out.node_key_path), "Private key from which the member id is derived. The node creates it if it is missing.", {.fallback = "`<state>/fabric/node.key`"}},
+	}});
+	// clang-format on
+}
+
+ConfigKeys knot_keys(FabricConfig &out)
+{
+	const KeyOptions earlier{.status = KeyStatus::earlier};
+	const KeyValue peers = setting::string("addresses")
+				       .list(peer_limit_count)
+				       .parsed_by(address_value(out, take_peer).parse);
+	// clang-format off
+	return {
+		{"server.cluster", setting::mapping("mapping"), "In a knot file, it defines one fabric named `default`. Its default port is 3100. Without the section `cluster`, `records` defaults to `true` there.", earlier},
+		{"server.cluster.advertise_addr", address_value(out, take_advertised), "Address at which other members reach this node. With a `wss://` address, the API listens on that address's port on all interfaces, unless `http.bind` or a management interface is set.", earlier},
+		{"server.cluster.bind_addr", address_value(out, take_bind<&FabricConfig::bind>), "Listen address. Without it, the node listens on the port of `advertise_addr` on all addresses. One of the two keys is required.", earlier},
+		{"server.cluster.peers", peers, "Addresses of some members.", earlier},
+		{"server.cluster.key", shared_keys_value(out), "The shared key, written as in `fabrics[].encryption.psk`. It is required.", earlier},
+		{"server.cluster.allow_leaf_nodes", setting::anything(), "It has no effect.", earlier},
+	};
+	// clang-format on
+}
+
+// Reads the keys that both dialects have. At most one fabric carries the records.
+void read_options(ConfigReader &section, FabricDraft &draft, FabricList &out)
+{
+	read_keys(section, option_keys(draft), "fabrics[].");
+	draft.made.has_event_acl = section.has("event_acl");
+	if (!draft.carries_records)
 		return;
 	if (!out.records_fabric.empty())
 		section.refuse(
 			"", text("fabric ", out.records_fabric,
 				 " carries the records already: set `records` to false on one of the two"));
-	out.records_fabric = fabric;
+	out.records_fabric = draft.made.name;
 	out.is_records_key_set = section.has("records");
 }
 
@@ -212,80 +271,45 @@ void add(ConfigReader &section, FabricConfig made, bool is_disabled, FabricList 
 
 ConfigKeys fabric_entry_keys()
 {
-	static FabricConfig defaults;
-	const KeyValue address = setting::string("address");
-	const KeyValue shared_keys = setting::string("keys").list(fabric::shared_key_limit_count);
-	const KeyOptions required{.fallback = "required"}, earlier{.status = KeyStatus::earlier};
-	// clang-format off
-	return join_keys({{
-		{"fabrics[].name", setting::string(std::string(plain_name_rule)), "It must be the same on every member.", required},
-		{"fabrics[].disabled", setting::flag().shows("false"), "Disables the fabric. Caches and sessions that use it become local to the node."},
-		{"fabrics[].addresses.membership", address, "UDP and TCP listen address. With a `wss://` URL, the fabric opens no port, and members connect to the API listener at that URL.", required},
-		{"fabrics[].addresses.data", address, "TCP listen address for messages larger than 1,400 bytes."},
-		{"fabrics[].addresses.advertise", address, "Address at which other members reach `membership`. The node follows changes made by DHCP or DNS, a late address and a changed route.", {.fallback = "the local address that faces the peers"}},
-		{"fabrics[].addresses.websocket", setting::string("`wss://` URL"), "URL of the API listener, for members that cannot connect over UDP or TCP."},
-		{"fabrics[].discovery.method", setting::choice({"static", "srvdns"}), "How the node finds other members. `static` needs `discovery.static`, and `srvdns` needs `discovery.srvDNS`."},
-		{"fabrics[].discovery.static.nodes", setting::entries(peer_limit_count), "Some members of the fabric. The list can include this node."},
-		{"fabrics[].discovery.static.nodes[].endpoints.membership", address, "Address of that member."},
-		{"fabrics[].discovery.srvDNS.names", setting::string("SRV names").list(service_name_limit_count), "SRV names that list members. The node contacts them in the order of their priorities. While DNS is unavailable, the node uses the last result."},
-		{"fabrics[].discovery.srvDNS.dnsAddress", setting::string("`ADDRESS` or `ADDRESS:PORT`"), "DNS server for the SRV lookups.", {.fallback = "the system's resolver"}},
-		{"fabrics[].discovery.srvDNS.pollInterval", poll_interval_value(defaults), "Interval between SRV lookups."},
-		{"fabrics[].encryption.psk", shared_keys, "Shared key, as 64 hexadecimal digits, 44 base64 characters or 32 plain characters. Prefer a [secret](../cluster/fabric.md#secrets) to a literal key. In a list, the primary key comes first.", required},
-		{"fabrics[].encryption.nodeKey.file", setting::string("absolute path"), "Private key from which the member id is derived. The node creates it if it is missing.", {.fallback = "`<state>/fabric/node.key`"}},
-		{"fabrics[].records", setting::flag().shows("false"), "The fabric replicates the policy, accounts and settings as a [leaderless cluster](../cluster/leaderless.md). Only one fabric can do so, and only on a node without the section `cluster`.", {.aliases = {"server.cluster.records"}}},
-		{"server.cluster", setting::mapping("mapping"), "In a knot file, it defines one fabric named `default`. Its default port is 3100. Without the section `cluster`, `records` defaults to `true` there.", earlier},
-		{"server.cluster.advertise_addr", address, "Address at which other members reach this node. With a `wss://` address, the API listens on that address's port on all interfaces, unless `http.bind` or a management interface is set.", earlier},
-		{"server.cluster.bind_addr", address, "Listen address. Without it, the node listens on the port of `advertise_addr` on all addresses. One of the two keys is required.", earlier},
-		{"server.cluster.peers", setting::string("addresses").list(peer_limit_count), "Addresses of some members.", earlier},
-		{"server.cluster.key", shared_keys, "The shared key, written as in `fabrics[].encryption.psk`. It is required.", earlier},
-		{"server.cluster.allow_leaf_nodes", setting::anything(), "It has no effect.", earlier},
-	}, option_keys(defaults)});
-	// clang-format on
+	FabricDraft defaults;
+	return read_elsewhere(
+		join_keys({entry_keys(defaults), knot_keys(defaults.made), option_keys(defaults)}));
+}
+
+std::string yaml_fabrics(const GossipConfig &config)
+{
+	std::vector<std::string> entries;
+	for (const FabricConfig &fabric : config.fabrics) {
+		FabricDraft draft{.made = fabric,
+				  .uses_dns = !fabric.service_names.empty(),
+				  .carries_records = fabric.name == config.records_fabric};
+		entries.push_back("\n  " + yaml_entry(join_keys({entry_keys(draft), option_keys(draft)}),
+						      {"addresses", "discovery", "encryption", "compression",
+						       "same_release"}));
+	}
+	return entries.empty() ? "null" : yaml_list(entries);
 }
 
 void read_fabric_entry(ConfigReader &entry, bool is_of_clusters, FabricList &out)
 {
-	FabricConfig made;
-	bool is_disabled = false;
-	const bool has_name = read_plain_name(entry, made.name);
-	entry.boolean("disabled", is_disabled);
-	read_options(entry, made);
-	read_records_key(entry, made.name, false, out);
-	const bool has_addresses = entry.section("addresses", [&](ConfigReader &addresses) {
-		read_addresses_of(addresses, is_of_clusters, made);
-	});
-	const bool has_discovery =
-		entry.section("discovery", [&](ConfigReader &discovery) { read_discovery(discovery, made); });
-	const bool has_encryption = entry.section("encryption", [&](ConfigReader &encryption) {
-		encryption.section("nodeKey", [&](ConfigReader &key) {
-			setting::path(made.node_key_path).read(key, "file");
-		});
-		need(encryption, "psk", read_shared_keys(encryption, "psk", made));
-	});
-	need(entry, "name", has_name);
-	need(entry, "addresses", has_addresses);
-	need(entry, "discovery", has_discovery || !is_of_clusters);
-	need(entry, "encryption", has_encryption);
-	add(entry, std::move(made), is_disabled, out);
+	FabricDraft draft{.is_of_clusters = is_of_clusters};
+	read_keys(entry, entry_keys(draft), "fabrics[].");
+	read_options(entry, draft, out);
+	need(entry, "name", entry.has("name"));
+	need(entry, "addresses", entry.has("addresses"));
+	need(entry, "discovery", entry.has("discovery") || !is_of_clusters);
+	need(entry, "encryption", entry.has("encryption"));
+	add(entry, std::move(draft.made), draft.is_disabled, out);
 }
 
 void read_knot_cluster(ConfigReader &cluster, FabricList &out)
 {
-	FabricConfig made{.name = "default"};
-	const bool has_address = read_address(cluster, "advertise_addr", [&](const FabricAddress &given) {
-		return take_advertised(given, made);
-	});
-	read_address(cluster, "bind_addr",
-		     [&](const FabricAddress &given) { return take_bind(given, made.bind); });
-	cluster.scalars("peers", peer_limit_count, [&](const std::string &written) {
-		return parse_fabric_address(written).and_then(
-			[&](const FabricAddress &given) { return take_peer(given, made); });
-	});
-	cluster.pass_over("allow_leaf_nodes");
-	read_options(cluster, made);
-	read_records_key(cluster, made.name, true, out);
-	need(cluster, "key", read_shared_keys(cluster, "key", made));
-	need(cluster, "advertise_addr", has_address || made.bind);
+	FabricDraft draft{.made = {.name = "default"}, .carries_records = true};
+	FabricConfig &made = draft.made;
+	read_keys(cluster, knot_keys(made), "server.cluster.");
+	read_options(cluster, draft, out);
+	need(cluster, "key", !made.keys.empty());
+	need(cluster, "advertise_addr", cluster.has("advertise_addr") || made.bind);
 	if (made.advertise && !made.bind) {
 		const auto address = parse_address(made.advertise->host);
 		made.bind = Endpoint{address && !address->is_ipv4() ? Address(Address::Bytes{}) : Address(),

@@ -140,15 +140,11 @@ void read_label(ConfigReader &section, std::string_view key, std::string &out)
 
 std::string read_place(ConfigReader &section)
 {
-	std::string type = "local", fabric;
-	section.scalar("type", [&](const std::string &written) -> Result<> {
-		type = written;
-		return type == "cluster" || type == "local"
-			       ? Result<>()
-			       : refuse(text('\'', written, "' is not cluster or local"));
-	});
+	bool is_shared = false;
+	std::string fabric;
+	setting::choice(is_shared, {{"cluster", true}, {"local", false}}).read(section, "type");
 	section.section("cluster", [&](ConfigReader &cluster) { read_plain_name(cluster, fabric); });
-	if (fabric.empty() == (type == "cluster") && section.finish())
+	if (fabric.empty() == is_shared && section.finish())
 		section.refuse("", "`type: cluster` and `cluster.name` go together");
 	return fabric;
 }

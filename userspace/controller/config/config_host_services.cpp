@@ -43,11 +43,10 @@ Result<> read_service_protocol(const std::string &written, HostService &out)
 	return {};
 }
 
-void read_service_port(ConfigReader &entry, HostService &out)
+void check_service_port(ConfigReader &entry, HostService &out)
 {
-	std::uint32_t port = out.port;
-	const bool has_port = entry.number("port", port, 1, 65535);
-	out.is_remote = entry.number("from_port", port, 1, 65535);
+	const bool has_port = entry.has("port");
+	out.is_remote = entry.has("from_port");
 	if (out.is_remote && (has_port || out.protocol != IPPROTO_UDP || out.is_dhcp))
 		entry.refuse("from_port", has_port ? "port and from_port need separate entries"
 						   : "from_port is valid only for udp");
@@ -55,16 +54,11 @@ void read_service_port(ConfigReader &entry, HostService &out)
 		entry.refuse("", text("proto is missing: ", service_protocols));
 	else if (!out.is_remote && takes_port(out) != has_port)
 		entry.refuse("", has_port ? service_protocol_name(out) + " has no port" : "port is missing");
-	out.port = static_cast<std::uint16_t>(port);
 }
 
-void read_service_sources(ConfigReader &entry, HostService &out)
+void check_service_sources(ConfigReader &entry, const HostService &out)
 {
-	const bool has_sources =
-		entry.scalars("sources", NW_HOST_SOURCE_LIMIT, [&](const std::string &written) -> Result<> {
-			return parse_network(written).map(
-				[&](const Network &each) { out.sources.push_back(each); });
-		});
+	const bool has_sources = entry.has("sources");
 	if (has_sources && out.sources.empty())
 		entry.refuse("sources", "the list is empty: remove the key to admit every source");
 	else if (has_sources && out.is_dhcp)
@@ -89,14 +83,27 @@ std::string fault_of_service(const HostService &service, const DataplaneConfig &
 	return {};
 }
 
+ConfigKeys service_keys(HostService &out)
+{
+	const auto read_protocol = [&out](const std::string &name) {
+		return read_service_protocol(name, out);
+	};
+	// clang-format off
+	return {
+		{"dataplane.host_services[].proto", setting::string(std::string(service_protocols)).parsed_by(read_protocol).shows(service_protocol_name(out)), "Protocol of the service.", {.fallback = "required"}},
+		{"dataplane.host_services[].port", setting::port(out.port), "Port on this host. `tcp` and `udp` need it, and the other protocols have none.", {.is_hidden = !takes_port(out) || out.is_remote}},
+		{"dataplane.host_services[].from_port", setting::port(out.port).then([&out](ConfigReader &entry) { check_service_port(entry, out); }), "Replaces `port` for `udp`, and admits packets from this remote port. `{proto: udp, from_port: 123}` admits [replies from NTP servers](../network/host.md#outbound-connections-from-the-host).", {.is_hidden = !takes_port(out) || !out.is_remote}},
+		{"dataplane.host_services[].side", side_value(out.side), "Restricts the entry to the ports of this side.", {.fallback = "all ports", .is_hidden = out.side == NW_SIDE_BOTH}},
+		{"dataplane.host_services[].sources", setting::list(out.sources, NW_HOST_SOURCE_LIMIT, "networks", parse_network, format_network), "Restricts the entry to these IPv4 or IPv6 sources.", {.fallback = "all sources", .is_hidden = out.sources.empty()}},
+	};
+	// clang-format on
+}
+
 void read_host_service(ConfigReader &entry, DataplaneConfig &out)
 {
 	HostService &service = out.host_services.emplace_back();
-	entry.scalar("proto",
-		     [&](const std::string &written) { return read_service_protocol(written, service); });
-	read_service_port(entry, service);
-	side_value(service.side).read(entry, "side");
-	read_service_sources(entry, service);
+	read_keys(entry, service_keys(service), "dataplane.host_services[].");
+	check_service_sources(entry, service);
 	for (const char *key : {"side", "sources"}) // An empty template variable must not open the service.
 		if (entry.is_null(key))
 			entry.refuse(key, "the value is missing: remove the key to lift this restriction");
@@ -108,18 +115,14 @@ void read_host_service(ConfigReader &entry, DataplaneConfig &out)
 
 ConfigKeys host_service_keys(DataplaneConfig &out)
 {
+	static HostService default_service{};
 	std::vector<std::string> shown;
 	std::ranges::transform(out.host_services, std::back_inserter(shown), format_host_service);
 	const auto read = [&out](ConfigReader &entry) { read_host_service(entry, out); };
 	// clang-format off
-	return {
+	return join_keys({{
 		{"dataplane.host_services", setting::entries(NW_HOST_SERVICE_LIMIT, read).shows(yaml_list(shown)), "[Services of this host](../network/host.md) that stay reachable on the data ports, such as `{proto: tcp, port: 22}`. SNAT never allocates their ports."},
-		{"dataplane.host_services[].proto", setting::string(std::string(service_protocols)), "Protocol of the service.", {.fallback = "required"}},
-		{"dataplane.host_services[].port", setting::number(1, UINT16_MAX), "Port on this host. `tcp` and `udp` need it, and the other protocols have none."},
-		{"dataplane.host_services[].from_port", setting::number(1, UINT16_MAX), "Replaces `port` for `udp`, and admits packets from this remote port. `{proto: udp, from_port: 123}` admits [replies from NTP servers](../network/host.md#outbound-connections-from-the-host)."},
-		{"dataplane.host_services[].side", setting::choice({"inside", "outside", "both"}), "Restricts the entry to the ports of this side.", {.fallback = "all ports"}},
-		{"dataplane.host_services[].sources", setting::string("networks").list(NW_HOST_SOURCE_LIMIT), "Restricts the entry to these IPv4 or IPv6 sources.", {.fallback = "all sources"}},
-	};
+	}, service_keys(default_service)});
 	// clang-format on
 }
 
@@ -146,17 +149,8 @@ void add_host_service_warnings(Config &config)
 
 std::string format_host_service(const HostService &service)
 {
-	std::string entry = "{proto: " + service_protocol_name(service);
-	if (takes_port(service))
-		entry += text(service.is_remote ? ", from_port: " : ", port: ", service.port);
-	if (service.side != NW_SIDE_BOTH)
-		entry += text(", side: ", side_name(service.side));
-	std::string sources;
-	for (const Network &network : service.sources) {
-		const char *quote = network.address.is_ipv4() ? "" : "\""; // YAML may split at a colon
-		sources += text(sources.empty() ? "" : ", ", quote, format_network(network), quote);
-	}
-	return entry + (sources.empty() ? "}" : text(", sources: [", sources, "]}"));
+	HostService shown = service;
+	return yaml_entry(service_keys(shown));
 }
 
 } // namespace neuwerk::daemon

@@ -45,64 +45,29 @@ void read_dpdk(ConfigReader &dpdk)
 	}
 }
 
-ConfigKeys idle_dataplane_keys(Config &config)
+// An absent key is not read, so that no error suggests it.
+KeyValue if_present(KeyValue value)
 {
-	const KeyValue any = setting::anything().read_by(&ConfigReader::pass_over);
-	const KeyOptions earlier{.status = KeyStatus::earlier}, ignored{.status = KeyStatus::ignored};
-	// clang-format off
-	return {
-		{"dataplane.dns_allowlist_idle_secs", setting::number(config.grant_idle_alias_s, 2, period_limit_s), "Sets `dns.grant_idle_secs`.", earlier},
-		{"dataplane.dns_allowlist_gc_interval_secs", setting::number(config.grant_sweep_alias_s, 1, sweep_limit_s), "Sets `dns.grant_sweep_secs`.", earlier},
-		{"dataplane.encap_mode", only_choice("none", {"vxlan", "geneve"}, no_overlay), "Neuwerk terminates no overlay.", earlier},
-		{"dataplane.encap_mtu", any, no_overlay, ignored},
-		{"dataplane.dhcp_timeout_secs", any, host_network, ignored},
-		{"dataplane.dhcp_retry_max", any, host_network, ignored},
-		{"dataplane.dhcp_lease_min_secs", any, host_network, ignored},
-		{"dataplane.flow_table_capacity", any, growing_table, ignored},
-		{"dataplane.nat_table_capacity", any, growing_table, ignored},
-		{"dataplane.syn_only_enabled", any, other_engine, ignored},
-		{"dataplane.detailed_observability", any, other_engine, ignored},
-	};
-	// clang-format on
-}
-
-// Absent keys are not read, so that no error suggests them.
-void read_idle_sections(ConfigReader &top, Config &config, ConfigDraft &draft)
-{
-	for (const char *key : {"listeners", "routes", "backends"})
-		top.pass_over(key);
-	if (top.has("dpdk"))
-		top.section("dpdk", read_dpdk);
-	top.section("runtime",
-		    [&](ConfigReader &runtime) { read_keys(runtime, idle_keys(config, draft), "runtime."); });
+	return value.read_by([read = value.read](ConfigReader &mapping, std::string_view name) {
+		if (mapping.has(name) || mapping.is_null(name))
+			read(mapping, name);
+	});
 }
 
 } // namespace
 
-void read_idle_dataplane(ConfigReader &dataplane, Config &config)
-{
-	const ConfigKeys keys = idle_dataplane_keys(config);
-	for (const std::string &name : dataplane.keys())
-		if (const auto key = std::ranges::find(keys, "dataplane." + name, &ConfigKey::path);
-		    key != keys.end())
-			key->value.read(dataplane, name);
-}
-
 ConfigKeys idle_keys(Config &config, ConfigDraft &draft)
 {
-	const auto read = [&](ConfigReader &top, auto) { read_idle_sections(top, config, draft); };
+	const auto read_tuning = [](ConfigReader &top, auto name) { top.section(name, read_dpdk); };
 	const auto number = [&](std::uint32_t min, std::uint32_t max) {
 		return setting::number(draft.unused_number, min, max);
 	};
+	const KeyValue any = setting::anything();
 	const KeyOptions earlier{.status = KeyStatus::earlier}, ignored{.status = KeyStatus::ignored};
-	ConfigKeys of_dataplane = idle_dataplane_keys(config);
-	for (ConfigKey &key : of_dataplane)
-		key.value.read = nullptr; // read_idle_dataplane reads those that are present.
-					  // clang-format off
-	return join_keys({{
+	// clang-format off
+	return {
 		{"bootstrap.cloud_provider", only_choice("none", {"aws", "azure", "gcp"}, no_cloud), "Neuwerk has no cloud integration.", earlier},
 		{"bootstrap.data_plane_mode", only_choice("dpdk", {"tun", "tap"}, "packets are always processed by XDP and DPDK"), "Packets are always processed by XDP and DPDK.", earlier},
-		{"runtime", setting::mapping().read_by(read), ""},
 		{"runtime.controlplane_worker_threads", number(1, thread_limit_count), own_threads, ignored},
 		{"runtime.http_worker_threads", number(1, thread_limit_count), own_threads, ignored},
 		{"runtime.kubernetes.reconcile_interval_secs", number(1, period_limit_s), no_polling, ignored},
@@ -115,13 +80,23 @@ ConfigKeys idle_keys(Config &config, ConfigDraft &draft)
 		{"integration.reconcile_interval_secs", number(1, period_limit_s), no_cloud, ignored},
 		{"integration.membership.auto_evict_terminating", setting::flag(draft.unused_flag), no_cloud, ignored},
 		{"integration.membership.stale_after_secs", number(0, period_limit_s), no_cloud, ignored},
-	}, of_dataplane, {
-		{"dpdk", setting::anything(), other_engine, ignored},
+		{"dataplane.dns_allowlist_idle_secs", if_present(setting::number(config.grant_idle_alias_s, 2, period_limit_s)), "Sets `dns.grant_idle_secs`.", earlier},
+		{"dataplane.dns_allowlist_gc_interval_secs", if_present(setting::number(config.grant_sweep_alias_s, 1, sweep_limit_s)), "Sets `dns.grant_sweep_secs`.", earlier},
+		{"dataplane.encap_mode", if_present(only_choice("none", {"vxlan", "geneve"}, no_overlay)), "Neuwerk terminates no overlay.", earlier},
+		{"dataplane.encap_mtu", any, no_overlay, ignored},
+		{"dataplane.dhcp_timeout_secs", any, host_network, ignored},
+		{"dataplane.dhcp_retry_max", any, host_network, ignored},
+		{"dataplane.dhcp_lease_min_secs", any, host_network, ignored},
+		{"dataplane.flow_table_capacity", any, growing_table, ignored},
+		{"dataplane.nat_table_capacity", any, growing_table, ignored},
+		{"dataplane.syn_only_enabled", any, other_engine, ignored},
+		{"dataplane.detailed_observability", any, other_engine, ignored},
+		{"dpdk", if_present(setting::anything().read_by(read_tuning)), other_engine, ignored},
 		{"listeners", setting::anything(), no_proxy, ignored},
 		{"routes", setting::anything(), no_proxy, ignored},
 		{"backends", setting::anything(), no_proxy, ignored},
-	}});
-					  // clang-format on
+	};
+	// clang-format on
 }
 
 } // namespace neuwerk::daemon

@@ -1,7 +1,6 @@
-// Reads and explains a table of keys.
+// Reads a table of keys.
 #include "controller/config/config_key.h"
 
-#include <algorithm>
 #include <set>
 
 namespace neuwerk::daemon {
@@ -24,9 +23,10 @@ KeyValue &KeyValue::read_by(decltype(read) reader)
 	return *this;
 }
 
-KeyValue &KeyValue::parsed_by(const ConfigReader::Read &parse)
+KeyValue &KeyValue::parsed_by(ConfigReader::Read parser)
 {
-	return read_by([parse, most = limit](ConfigReader &mapping, std::string_view name) {
+	parse = std::move(parser);
+	return read_by([parse = parse, most = limit](ConfigReader &mapping, std::string_view name) {
 		most == 0 ? mapping.scalar(name, parse) : mapping.scalars(name, most, parse);
 	});
 }
@@ -58,6 +58,15 @@ ConfigKeys hidden_if(bool is_hidden, ConfigKeys keys)
 	return keys;
 }
 
+ConfigKeys read_elsewhere(ConfigKeys keys)
+{
+	for (ConfigKey &key : keys) {
+		key.value.read = nullptr;
+		key.value.check = nullptr;
+	}
+	return keys;
+}
+
 void read_keys(ConfigReader &mapping, const ConfigKeys &keys, const std::string &prefix)
 {
 	std::set<std::string> done;
@@ -80,30 +89,6 @@ void read_keys(ConfigReader &mapping, const ConfigKeys &keys, const std::string 
 			});
 		if (is_own && value.next)
 			value.next(mapping);
-	}
-}
-
-void explain_keys(ConfigPage &page, ConfigKeys keys)
-{
-	const auto is_within = [](const std::string &path) {
-		return [path](const ConfigKey &key) { return (key.path + '.').starts_with(path + '.'); };
-	};
-	for (const ConfigKey &key : ConfigKeys(keys)) {
-		if (key.options.after.empty() || std::ranges::none_of(keys, is_within(key.options.after)))
-			continue;
-		const auto moved =
-			std::ranges::stable_partition(keys, std::not_fn(is_within(key.path))).begin();
-		const auto place =
-			std::find_if(std::reverse_iterator(moved), keys.rend(), is_within(key.options.after));
-		std::rotate(place.base(), moved, keys.end());
-	}
-	for (auto &[path, value, meaning, options] : keys) {
-		if (!options.overrides.empty() || !options.shown_as.empty())
-			options.aliases = {path, options.overrides};
-		if (value.shown && !options.is_hidden && options.status == KeyStatus::current &&
-		    path.find("[]") == std::string::npos)
-			page.line(options.shown_as.empty() ? path : options.shown_as, *value.shown,
-				  options.aliases, options.otherwise);
 	}
 }
 

@@ -5,8 +5,11 @@
 // after it for `config explain`, and with the defaults for the manual. Write one key on each line.
 #pragma once
 
+#include "base/address.h"
 #include "base/clock.h"
-#include "controller/config/config_page.h"
+#include "controller/config/config_reader.h"
+
+#include <optional>
 
 namespace neuwerk::daemon {
 
@@ -21,14 +24,15 @@ struct KeyValue {
 		{}; // the current value as YAML; nullopt: `config explain` omits it
 	// Without `read` and `check`, the code of another key reads this one.
 	std::function<void(ConfigReader &, std::string_view name)> read = {};
-	Step check = {}; // gets a mapping after its keys were read
-	Step next = {};  // gets the enclosing mapping after this key, even if the key is absent
+	Step check = {};               // gets a mapping after its keys were read
+	Step next = {};                // gets the enclosing mapping after this key, even if the key is absent
+	ConfigReader::Read parse = {}; // of parsed_by(), for a value from outside the file
 
 	// These set the members above.
 	KeyValue &list(std::size_t most);
 	KeyValue &shows(std::string yaml);
 	KeyValue &read_by(decltype(read) reader);
-	KeyValue &parsed_by(const ConfigReader::Read &parse); // It gets each item of a list.
+	KeyValue &parsed_by(ConfigReader::Read parser); // It gets each item of a list.
 	KeyValue &checked_by(Step step);
 	KeyValue &then(Step step);
 };
@@ -61,10 +65,30 @@ using ConfigKeys = std::vector<ConfigKey>; // in the order of reading; a mapping
 
 [[nodiscard]] ConfigKeys join_keys(std::initializer_list<ConfigKeys> tables);
 [[nodiscard]] ConfigKeys hidden_if(bool is_hidden, ConfigKeys keys);
+[[nodiscard]] ConfigKeys read_elsewhere(ConfigKeys keys); // They are only explained and documented.
 
 // Reads the keys whose paths start with `prefix`, which is empty or ends with a dot.
 void read_keys(ConfigReader &mapping, const ConfigKeys &keys, const std::string &prefix = {});
-void explain_keys(ConfigPage &page, ConfigKeys keys);
+[[nodiscard]] std::string explain_keys(const ConfigKeys &keys, const ConfigReader::Written &written);
+// Returns the values of one entry of a list: "{name: a, tls: {port: 1}}". A new line starts at each key in
+// `breaks`.
+[[nodiscard]] std::string yaml_entry(const ConfigKeys &keys, const std::vector<std::string> &breaks = {});
+
+// Returns a scalar that the parser reads back as `value`, also inside a list.
+[[nodiscard]] std::string yaml_scalar(const std::string &value);
+[[nodiscard]] std::string yaml_or_null(const std::string &value);
+[[nodiscard]] std::string yaml_or_null(const std::optional<Endpoint> &endpoint);
+[[nodiscard]] std::string yaml_boolean(bool value);
+[[nodiscard]] std::string yaml_list(const std::vector<std::string> &items); // The items are YAML.
+
+template <typename Item, typename Format = std::identity>
+[[nodiscard]] std::string yaml_scalars(const std::vector<Item> &items, const Format &format = {})
+{
+	std::vector<std::string> words;
+	for (const Item &item : items)
+		words.push_back(yaml_scalar(format(item)));
+	return yaml_list(words);
+}
 
 [[nodiscard]] std::string format_interval(Duration interval);
 [[nodiscard]] Result<std::string> parse_path(const std::string &written); // absolute, no trailing slash
@@ -76,9 +100,10 @@ namespace setting {
 [[nodiscard]] KeyValue mapping(std::string words = {});
 [[nodiscard]] KeyValue entries(std::size_t limit);
 [[nodiscard]] KeyValue entries(std::size_t limit, const ConfigReader::ReadSection &read);
-[[nodiscard]] KeyValue anything();
+[[nodiscard]] KeyValue anything(); // It is accepted, but no error suggests it.
 [[nodiscard]] KeyValue flag();
 [[nodiscard]] KeyValue flag(bool &out);
+[[nodiscard]] KeyValue flag(const std::function<void(bool)> &set);
 [[nodiscard]] KeyValue number(std::uint32_t min, std::uint32_t max);
 [[nodiscard]] KeyValue number(std::uint32_t &out, std::uint32_t min, std::uint32_t max); // below min: null
 [[nodiscard]] KeyValue port(std::uint16_t &out);

@@ -36,21 +36,21 @@ Result<std::string> parse_external_url(const std::string &written)
 	return url;
 }
 
-// `api.routing`, the canonical section, or `http.routing`.
-void read_routing(ConfigReader &section, std::string_view other, std::optional<bool> &out,
-		  std::string &fabric)
+// Reads `api.routing`, the canonical section, or `http.routing`. `other` is `enabled` in the other section.
+KeyValue mapping_with_routing(const char *other, Config &config, std::optional<bool> &out)
 {
-	section.section("routing", [&](ConfigReader &routing) {
+	const auto read_routing = [other, &config, &out](ConfigReader &routing) {
 		bool is_enabled = true;
-		const bool is_said = routing.boolean("enabled", is_enabled);
+		setting::flag(is_enabled).read(routing, "enabled");
 		if (std::string named = read_place(routing); is_enabled && !named.empty())
-			fabric = std::move(named);
-		if (!is_said)
+			config.gossip.routing_fabric = std::move(named);
+		if (!routing.has("enabled"))
 			return;
 		if (out)
 			routing.refuse("enabled", text("conflicts with ", other, ": use one of the two"));
 		out = is_enabled;
-	});
+	};
+	return setting::mapping().checked_by([=](ConfigReader &in) { in.section("routing", read_routing); });
 }
 
 // /metrics has no authentication, so a public address must be allowed explicitly.
@@ -66,10 +66,6 @@ Result<> guard(const Endpoint &metrics, bool may_be_public)
 ConfigKeys http_keys(Config &config, ConfigDraft &draft)
 {
 	HttpConfig &http = config.http;
-	const auto read_http_routing = [&](ConfigReader &section) {
-		read_routing(section, "api.routing.enabled", draft.passes_requests,
-			     config.gossip.routing_fabric);
-	};
 	const auto add_name = [&http](const std::string &written) -> Result<> {
 		if (written.find_first_not_of(" \t") != std::string::npos)
 			http.tls_names.push_back(written);
@@ -82,7 +78,7 @@ ConfigKeys http_keys(Config &config, ConfigDraft &draft)
 	};
 	// clang-format off
 	return {
-		{"http", setting::mapping().checked_by(read_http_routing), ""},
+		{"http", mapping_with_routing("api.routing.enabled", config, draft.passes_requests), ""},
 		{"http.bind", endpoint_value(http.bind), "Listen address of the HTTPS API. Write an IPv6 address in brackets and without a zone, as in `[::1]:8443`. `[::]:8443` listens on all IPv4 and IPv6 addresses.", {.otherwise = "port 8443 of the management address"}},
 		{"http.advertise", endpoint_value(http.advertise), "Address at which clients reach the API. It is included in the certificate.", {.otherwise = "http.bind"}},
 		{"http.external_url", setting::parsed(http.external_url, "HTTPS URL", parse_external_url).shows(yaml_or_null(http.external_url)), "URL of this node, as reported in the cluster status and in the `X-Cluster-Leader` header.", {.otherwise = "https://<advertise>"}},
@@ -104,10 +100,6 @@ ConfigKeys listener_keys(Config &config, ConfigDraft &draft)
 {
 	const std::string &fabric = config.gossip.routing_fabric;
 	AdminConfig &admin = draft.admin;
-	const auto read_api_routing = [&](ConfigReader &section) {
-		read_routing(section, "http.routing.enabled", draft.passes_requests,
-			     config.gossip.routing_fabric);
-	};
 	const auto enable_admin = [&](ConfigReader &) {
 		if (draft.has_admin)
 			config.admin = admin;
@@ -117,7 +109,7 @@ ConfigKeys listener_keys(Config &config, ConfigDraft &draft)
 	};
 	// clang-format off
 	return join_keys({http_keys(config, draft), {
-		{"api", setting::mapping().checked_by(read_api_routing), ""},
+		{"api", mapping_with_routing("http.routing.enabled", config, draft.passes_requests), ""},
 		{"api.policy_body_max_mib", setting::number(config.policy_body_max_mib, 1, 32), "Largest request body for routes that accept a policy document, in MiB. Other routes accept 2 MiB."},
 		{"api.routing.enabled", setting::flag().shows(yaml_boolean(config.passes_requests)), "A cluster member forwards requests that need the leader. When `false`, it answers HTTP 421 and puts the leader's `external_url` in `X-Cluster-Leader`.", {.aliases = {"http.routing.enabled"}}},
 		{"api.routing.type", setting::choice({"local", "cluster"}).shows(fabric.empty() ? "local" : "cluster"), "With `cluster`, the node uses a fabric for [request routing](../cluster/fabric.md#routing).", {.aliases = {"http.routing.type"}, .is_hidden = fabric.empty()}},

@@ -256,14 +256,11 @@ ConfigKeys nat_keys(DataplaneConfig &out)
 
 ConfigKeys admission_keys(nw_admission_limits &out)
 {
-	const auto read_shares = [&out](ConfigReader &admission, auto name) {
-		if (bool is_on = false; admission.boolean(name, is_on))
-			out.has_fair_shares = is_on ? 1 : 0;
-	};
+	const auto set_shares = [&out](bool is_on) { out.has_fair_shares = is_on ? 1 : 0; };
 	const KeyOptions unlimited{.otherwise = "no limit"};
 	// clang-format off
 	return {
-		{"dataplane.admission.fair_shares", setting::flag().shows(yaml_boolean(out.has_fair_shares != 0)).read_by(read_shares), "Reserves a part of the flow table, the external ports and the slow path for light sources."},
+		{"dataplane.admission.fair_shares", setting::flag(set_shares).shows(yaml_boolean(out.has_fair_shares != 0)), "Reserves a part of the flow table, the external ports and the slow path for light sources."},
 		{"dataplane.admission.max_active_flows", setting::number(out.flows, 1, flow_limit_max), "All flows.", unlimited},
 		{"dataplane.admission.max_active_nat_entries", setting::number(out.translated_flows, 1, flow_limit_max), "Translated flows.", unlimited},
 		{"dataplane.admission.max_active_flows_per_source_group", setting::number(out.flows_per_group, 1, flow_limit_max), "Flows of each source group.", unlimited},

@@ -1,9 +1,10 @@
-// Formats the lines and values of `config explain`.
-#include "controller/config/config_page.h"
+// Writes the output of `config explain`: YAML with the origin of each value in a comment.
+#include "controller/config/config_key.h"
 
 #include "base/text.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace neuwerk::daemon {
 
@@ -11,49 +12,94 @@ namespace {
 
 constexpr std::size_t comment_column = 48;
 
+// Returns the keys that `config explain` prints, in its order.
+ConfigKeys shown_keys(ConfigKeys keys)
+{
+	const auto is_within = [](const std::string &path) {
+		return [path](const ConfigKey &key) { return (key.path + '.').starts_with(path + '.'); };
+	};
+	for (const ConfigKey &key : ConfigKeys(keys)) {
+		if (key.options.after.empty() || std::ranges::none_of(keys, is_within(key.options.after)))
+			continue;
+		const auto moved =
+			std::ranges::stable_partition(keys, std::not_fn(is_within(key.path))).begin();
+		const auto place =
+			std::find_if(std::reverse_iterator(moved), keys.rend(), is_within(key.options.after));
+		std::rotate(place.base(), moved, keys.end());
+	}
+	std::erase_if(keys, [](const ConfigKey &key) {
+		return !key.value.shown || key.options.is_hidden ||
+		       key.options.status != KeyStatus::current || (key.options.when && !key.options.when());
+	});
+	return keys;
+}
+
+std::string yaml_mapping(const ConfigKeys &keys, const std::string &prefix,
+			 const std::vector<std::string> &breaks)
+{
+	std::string pairs, previous;
+	for (const auto &[path, value, meaning, options] : keys) {
+		if (!path.starts_with(prefix))
+			continue;
+		const std::size_t dot = path.find('.', prefix.size());
+		const std::string name = path.substr(prefix.size(), dot - prefix.size());
+		if (std::exchange(previous, name) == name)
+			continue;
+		if (!pairs.empty())
+			pairs += std::ranges::count(breaks, name) != 0 ? ",\n   " : ", ";
+		pairs += text(name, ": ",
+			      dot == std::string::npos ? *value.shown
+						       : yaml_mapping(keys, prefix + name + '.', {}));
+	}
+	return text('{', pairs, '}');
+}
+
+std::string origin_of(const ConfigKey &key, const std::string &shown_path,
+		      const ConfigReader::Written &written)
+{
+	std::vector<std::string> names = key.options.aliases;
+	if (!key.options.overrides.empty() || !key.options.shown_as.empty())
+		names = {key.path, key.options.overrides};
+	names.push_back(shown_path);
+	for (const std::string &name : names) {
+		if (name.starts_with("--"))
+			return text("flag ", name);
+		if (const auto found = written.find(name); found != written.end())
+			return text("file, line ", found->second, name == shown_path ? "" : ", as " + name);
+	}
+	return key.options.otherwise.empty() ? "default" : text("default: ", key.options.otherwise);
+}
+
 } // namespace
 
-void ConfigPage::line(const std::string &path, const std::string &value,
-		      const std::vector<std::string> &aliases, const std::string &otherwise)
+std::string explain_keys(const ConfigKeys &keys, const ConfigReader::Written &written)
 {
-	const std::string name = open_sections(path);
-	std::string out = text(std::string(2 * open_.size(), ' '), name, ": ", value);
-	out.resize(std::max(out.size() + 1, comment_column), ' ');
-	out_ += text(out, "# ", origin(path, aliases, otherwise), '\n');
+	std::string out, previous;
+	for (const ConfigKey &key : shown_keys(keys)) {
+		const std::string &path = key.options.shown_as.empty() ? key.path : key.options.shown_as;
+		if (path.find("[]") != std::string::npos)
+			continue;
+		std::string line;
+		std::size_t start = 0;
+		for (std::size_t dot = path.find('.'); dot != std::string::npos;
+		     dot = path.find('.', start)) {
+			if (!previous.starts_with(path.substr(0, dot + 1))) // The section is not open yet.
+				out += text(line, path.substr(start, dot - start), ":\n");
+			line += "  ";
+			start = dot + 1;
+		}
+		line += text(path.substr(start), ": ", *key.value.shown);
+		line.resize(std::max(line.size() + 1, comment_column), ' ');
+		out += text(line, "# ", origin_of(key, path, written), '\n');
+		previous = path;
+	}
+	return out;
 }
 
-std::string ConfigPage::open_sections(const std::string &path)
+std::string yaml_entry(const ConfigKeys &keys, const std::vector<std::string> &breaks)
 {
-	std::vector<std::string> parts(1);
-	for (const char c : path)
-		if (c == '.')
-			parts.emplace_back();
-		else
-			parts.back() += c;
-	const std::string name = parts.back();
-	parts.pop_back();
-	const auto common = std::ranges::mismatch(open_, parts).in1 - open_.begin();
-	open_.resize(static_cast<std::size_t>(common));
-	while (open_.size() < parts.size()) {
-		out_ += text(std::string(2 * open_.size(), ' '), parts[open_.size()], ":\n");
-		open_.push_back(parts[open_.size()]);
-	}
-	return name;
-}
-
-std::string ConfigPage::origin(const std::string &path, const std::vector<std::string> &aliases,
-			       const std::string &otherwise) const
-{
-	for (const std::string &alias : aliases) {
-		if (alias.starts_with("--"))
-			return text("flag ", alias);
-		if (const auto found = written_.find(alias); found != written_.end())
-			return text("file, line ", found->second, alias == path ? "" : ", as ",
-				    alias == path ? "" : alias);
-	}
-	if (const auto found = written_.find(path); found != written_.end())
-		return text("file, line ", found->second);
-	return otherwise.empty() ? "default" : text("default: ", otherwise);
+	const std::string &path = keys.front().path;
+	return yaml_mapping(shown_keys(keys), path.substr(0, path.find("[].") + 3), breaks);
 }
 
 std::string yaml_scalar(const std::string &value)
@@ -83,12 +129,6 @@ std::string yaml_list(const std::vector<std::string> &items)
 	for (const std::string &item : items)
 		out += (out.size() > 1 ? ", " : "") + item;
 	return out + ']';
-}
-
-std::string yaml_scalars(std::vector<std::string> items)
-{
-	std::ranges::transform(items, items.begin(), yaml_scalar);
-	return yaml_list(items);
 }
 
 std::string yaml_or_null(const std::string &value)

@@ -1,7 +1,6 @@
 // Reads one mapping of the tree of a YAML or TOML file.
 #include "controller/config/config_reader.h"
 
-#include "base/address.h"
 #include "base/saved_text.h"
 #include "base/text.h"
 #include "controller/config/config_toml.h"
@@ -144,39 +143,6 @@ bool ConfigReader::scalar(std::string_view key, const Read &read)
 	if (value)
 		node_->read_scalar(node_->path_of(key), *value, read);
 	return value != nullptr;
-}
-
-bool ConfigReader::number(std::string_view key, std::uint32_t &out, std::uint32_t min, std::uint32_t max)
-{
-	return scalar(key, [&](const std::string &written) -> Result<> {
-		const auto value = parse_number(written, max);
-		if (!value || *value < min)
-			return fail(ErrorKind::invalid_argument,
-				    text('\'', written, "' is not a number from ", min, " to ", max));
-		out = static_cast<std::uint32_t>(*value);
-		return {};
-	});
-}
-
-bool ConfigReader::boolean(std::string_view key, bool &out)
-{
-	return scalar(key, [&](const std::string &written) -> Result<> {
-		if (written != "true" && written != "false")
-			return fail(ErrorKind::invalid_argument,
-				    text('\'', written, "' is not true or false"));
-		out = written == "true";
-		return {};
-	});
-}
-
-bool ConfigReader::string(std::string_view key, std::string &out)
-{
-	return scalar(key, [&](const std::string &written) -> Result<> {
-		if (written.empty())
-			return fail(ErrorKind::invalid_argument, "must not be empty");
-		out = written;
-		return {};
-	});
 }
 
 bool ConfigReader::scalars(std::string_view key, std::size_t limit, const Read &read)

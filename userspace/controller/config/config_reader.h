@@ -21,11 +21,8 @@ public:
 	// empty mapping.
 	[[nodiscard]] static Result<ConfigReader> parse(std::string_view yaml);
 
-	// Each returns whether the key is there; `out` keeps its default when it is not, or when it is null.
-	bool number(std::string_view key, std::uint32_t &out, std::uint32_t min, std::uint32_t max);
-	bool boolean(std::string_view key, bool &out);
-	bool string(std::string_view key, std::string &out);
-
+	// Each returns whether the key is there and not null.
+	//
 	// A scalar that `read` turns into a value; its error is reported with the key path and the line.
 	using Read = std::function<Result<>(const std::string &)>;
 	bool scalar(std::string_view key, const Read &read);

@@ -47,6 +47,19 @@ std::string listed(const std::vector<std::string> &names, const char *quote, con
 	return out;
 }
 
+template <typename Number>
+KeyValue bound_number(Number &out, std::uint32_t min, std::uint32_t max)
+{
+	const auto parse = [&out, min, max](const std::string &written) -> Result<> {
+		const auto value = parse_number(written, max);
+		if (!value || *value < min)
+			return refuse(text('\'', written, "' is not a number from ", min, " to ", max));
+		out = static_cast<Number>(*value);
+		return {};
+	};
+	return setting::number(min, max).shows(out < min ? "null" : text(out)).parsed_by(parse);
+}
+
 } // namespace
 
 std::string format_interval(Duration interval)
@@ -89,7 +102,7 @@ KeyValue entries(std::size_t limit, const ConfigReader::ReadSection &read)
 
 KeyValue anything()
 {
-	return {"any", "{}"};
+	return KeyValue{"any", "{}"}.read_by(&ConfigReader::pass_over);
 }
 
 KeyValue flag()
@@ -97,11 +110,19 @@ KeyValue flag()
 	return {"`true` or `false`", R"({"type": "boolean"})"};
 }
 
+KeyValue flag(const std::function<void(bool)> &set)
+{
+	return flag().parsed_by([set](const std::string &written) -> Result<> {
+		if (written != "true" && written != "false")
+			return refuse(text('\'', written, "' is not true or false"));
+		set(written == "true");
+		return {};
+	});
+}
+
 KeyValue flag(bool &out)
 {
-	return flag().shows(yaml_boolean(out)).read_by([&out](ConfigReader &in, auto name) {
-		in.boolean(name, out);
-	});
+	return flag([&out](bool is_on) { out = is_on; }).shows(yaml_boolean(out));
 }
 
 KeyValue number(std::uint32_t min, std::uint32_t max)
@@ -112,18 +133,12 @@ KeyValue number(std::uint32_t min, std::uint32_t max)
 
 KeyValue number(std::uint32_t &out, std::uint32_t min, std::uint32_t max)
 {
-	const auto read = [&out, min, max](ConfigReader &in, auto name) { in.number(name, out, min, max); };
-	return number(min, max).shows(out < min ? "null" : text(out)).read_by(read);
+	return bound_number(out, min, max);
 }
 
 KeyValue port(std::uint16_t &out)
 {
-	return number(1, UINT16_MAX)
-		.shows(out == 0 ? "null" : text(out))
-		.read_by([&out](ConfigReader &in, auto name) {
-			if (std::uint32_t wide = 0; in.number(name, wide, 1, UINT16_MAX))
-				out = static_cast<std::uint16_t>(wide);
-		});
+	return bound_number(out, 1, UINT16_MAX);
 }
 
 KeyValue interval(Duration &out, Duration min, Duration max)
@@ -139,8 +154,10 @@ KeyValue interval(Duration &out, Duration min, Duration max)
 
 KeyValue string(std::string &out, std::string words)
 {
-	const auto read = [&out](ConfigReader &in, auto name) { in.string(name, out); };
-	return string(std::move(words)).shows(yaml_or_null(out)).read_by(read);
+	const auto parse = [](const std::string &written) {
+		return written.empty() ? refuse("must not be empty") : Result<std::string>(written);
+	};
+	return parsed(out, std::move(words), parse).shows(yaml_or_null(out));
 }
 
 KeyValue path(std::string &out)

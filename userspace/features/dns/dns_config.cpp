@@ -66,16 +66,6 @@ std::string upstream_list(const names::Settings &proxy, names::UpstreamSet wante
 	return yaml_scalars(upstreams, format_upstream);
 }
 
-std::string domain_list(const names::Settings &proxy)
-{
-	std::string items;
-	for (const names::Domain &domain : proxy.domains)
-		items += text(items.empty() ? "" : ", ", "{names: ", yaml_scalars(domain.names),
-			      ", upstreams: ", upstream_list(proxy, domain.upstreams),
-			      ", allow_private_answers: ", yaml_boolean(domain.allows_private_answers), '}');
-	return text('[', items, ']');
-}
-
 KeyValue upstreams_value(std::vector<names::Upstream> &out)
 {
 	return setting::list(out, names::upstream_limit_count, "upstreams", parse_upstream, format_upstream);
@@ -87,12 +77,12 @@ Result<std::string> parse_domain(const std::string &written)
 	return hosts::parse_name(written.substr(written.starts_with("*.") ? 2 : written.starts_with('.')));
 }
 
-ConfigKeys domain_keys(names::Domain &domain, std::vector<names::Upstream> &upstreams)
+ConfigKeys domain_keys(names::Domain &domain, names::Settings &proxy)
 {
 	// clang-format off
 	return {
 		{"dns.domains[].names", setting::list(domain.names, domain_limit_count, "domains", parse_domain), "A name includes its subdomains, and the longest name wins.", {.fallback = "required"}},
-		{"dns.domains[].upstreams", upstreams_value(upstreams), "Resolvers for these names, written as in `dns.upstreams`.", {.fallback = "`dns.upstreams`"}},
+		{"dns.domains[].upstreams", upstreams_value(proxy.upstreams).shows(upstream_list(proxy, domain.upstreams)), "Resolvers for these names, written as in `dns.upstreams`.", {.fallback = "`dns.upstreams`"}},
 		{"dns.domains[].allow_private_answers", setting::flag(domain.allows_private_answers), "Allows private addresses in the answers for these names.", {.fallback = "`dns.allow_private_answers`"}},
 	};
 	// clang-format on
@@ -103,7 +93,7 @@ void read_domain(ConfigReader &section, DnsConfig &out)
 	names::Domain domain{.allows_private_answers = out.allows_private_answers};
 	std::vector<names::Upstream> &all = out.proxy.upstreams;
 	const std::size_t first = all.size();
-	read_keys(section, domain_keys(domain, all), "dns.domains[].");
+	read_keys(section, domain_keys(domain, out.proxy), "dns.domains[].");
 	if (domain.names.empty())
 		section.refuse("names", "missing: list at least one domain");
 	for (const names::Domain &earlier : out.proxy.domains)
@@ -171,8 +161,8 @@ void read_dns(ConfigReader &top, Config &config)
 
 ConfigKeys close_keys(DnsConfig &out)
 {
-	const auto read_doh = [&out](ConfigReader &close, auto name) {
-		if (bool closes = false; !close.boolean(name, closes) || !closes)
+	const auto close_doh = [&out](bool closes) {
+		if (!closes)
 			return;
 		out.proxy.closed_names.assign(std::begin(doh_names), std::end(doh_names));
 		for (const char *network : doh_networks)
@@ -182,7 +172,7 @@ ConfigKeys close_keys(DnsConfig &out)
 	return {
 		{"dns.close.dns", setting::flag(out.resolvers.closes_dns), "Drops traffic to other resolvers on port 53, even if the policy allows it."},
 		{"dns.close.dot", setting::flag(out.resolvers.closes_dot), "Drops traffic to other resolvers on port 853 (DNS over TLS), even if the policy allows it."},
-		{"dns.close.doh", setting::flag().read_by(read_doh), "Denies the names of the DNS over HTTPS (DoH) resolvers that Chromium and Firefox offer, and Firefox's canary domain. It also drops port 443 to the addresses that Chromium lists for them. `neuwerkctl config explain` prints the list.", {.fallback = "`false`"}},
+		{"dns.close.doh", setting::flag(close_doh), "Denies the names of the DNS over HTTPS (DoH) resolvers that Chromium and Firefox offer, and Firefox's canary domain. It also drops port 443 to the addresses that Chromium lists for them. `neuwerkctl config explain` prints the list.", {.fallback = "`false`"}},
 		{"dns.close.doh_names", setting::list(out.proxy.closed_names, list_limit_count, "names", parse_host_name), "Names of additional DoH resolvers to block. A name includes its subdomains.", {.aliases = {"dns.close.doh"}}},
 		{"dns.close.doh_networks", setting::list(out.resolvers.closed_doh, list_limit_count, "networks", parse_network, format_network), "Networks of additional DoH resolvers to block.", {.aliases = {"dns.close.doh"}}},
 		{"dns.close.ech", setting::flag(out.proxy.strips_ech), "Removes `ech=` (Encrypted Client Hello) from HTTPS records, so that clients send the server name in clear text. The proxy always does this if the policy has `hosts` or a strict rule, and `check_server_names` is enabled."},
@@ -201,6 +191,9 @@ ConfigKeys dns_keys(Config &config)
 	const auto parse_bind = [](const std::string &written) {
 		return parse_server(written, DnsConfig::port);
 	};
+	std::vector<std::string> domains;
+	for (names::Domain &domain : proxy.domains)
+		domains.push_back(yaml_entry(domain_keys(domain, proxy)));
 	const auto add_domain = [&out](ConfigReader &domain) { read_domain(domain, out); };
 	const auto deny_answer = [](names::DenyAnswer answer) {
 		return std::pair(std::string(names::deny_answer_names[static_cast<int>(answer)]), answer);
@@ -227,8 +220,8 @@ ConfigKeys dns_keys(Config &config)
 		{"dns.grant_refresh_secs", setting::number(out.refresh_s, 0, 365 * day_s), "How long after its last use a grant is [refreshed](../policy/dns.md#what-an-answer-opens). 0 disables all refreshing."},
 		{"dns.redirect", setting::flag(out.resolvers.redirects_dns), "[Redirects](../policy/dns.md#clients-that-use-another-resolver) queries for other resolvers to the proxy."},
 		{"dns.site_resolvers", setting::list(out.site_resolvers, list_limit_count, "networks", parse_network, format_network), "Addresses or networks of [resolvers that ask for other clients](../policy/dns.md#clients-that-use-another-resolver)."},
-		{"dns.domains", setting::entries(domain_limit_count, add_domain).shows(domain_list(proxy)), "[Internal domains](../policy/dns.md#internal-domains), which can have their own upstreams.", {.after = "dns.grant_refresh_secs"}},
-	}), domain_keys(default_domain, proxy.upstreams), hidden_if(is_off, {
+		{"dns.domains", setting::entries(domain_limit_count, add_domain).shows(yaml_list(domains)), "[Internal domains](../policy/dns.md#internal-domains), which can have their own upstreams.", {.after = "dns.grant_refresh_secs"}},
+	}), domain_keys(default_domain, proxy), hidden_if(is_off, {
 		{"dns.check_server_names", setting::flag(out.resolvers.checks_server_names), "Enables the [TLS server name check](../policy/dns.md#server-names)."},
 	}), hidden_if(is_off, close_keys(out)), hidden_if(is_off, {
 		{"dns.fabric", setting::parsed(out.fabric, "name or `none`", std::bind_front(parse_fabric_name, std::cref(config))).shows(out.fabric.empty() ? "none" : yaml_scalar(out.fabric)), "Fabric over which nodes share grants. `none` disables sharing.", {.fallback = "the first [fabric](#fabrics)", .after = "dns.check_server_names"}},

@@ -30,13 +30,10 @@ struct HistoryConfig {
 ConfigKeys history_keys(Config &config)
 {
 	auto &own = config.of<HistoryConfig>();
-	const auto read_enabled = [&own](ConfigReader &section, auto name) {
-		if (bool is_enabled = false; section.boolean(name, is_enabled))
-			own.is_enabled = is_enabled;
-	};
+	const auto set_enabled = [&own](bool is_on) { own.is_enabled = is_on; };
 	// clang-format off
 	return {
-		{"history.enabled", setting::flag().read_by(read_enabled).shows(own.is_enabled ? yaml_boolean(*own.is_enabled) : "null"), "An upgrade leaves the history off until you set this key, so that it does not start to store personal data.", {.otherwise = "on for a new installation"}},
+		{"history.enabled", setting::flag(set_enabled).shows(own.is_enabled ? yaml_boolean(*own.is_enabled) : "null"), "An upgrade leaves the history off until you set this key, so that it does not start to store personal data.", {.otherwise = "on for a new installation"}},
 		{"history.max_age_days", setting::number(own.max_age_days, 1, 3650), "Age at which records are deleted."},
 		{"history.max_size_mib", setting::number(own.max_size_mib, 16, 1 << 20), "Size of `history.db` with its WAL. The default holds about 4 million records."},
 		{"history.client_records_per_minute", setting::number(own.client_records_per_minute, 10, 30'000), "Records of one client for each kind, verdict and direction. Raise it if a router or resolver hides many clients."},

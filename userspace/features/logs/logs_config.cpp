@@ -117,10 +117,12 @@ void apply_type(ConfigReader &section, OutputSettings &out)
 ConfigKeys output_keys(OutputSettings &out)
 {
 	using enum OutputType;
-	const auto of = [&out](OutputType one, OutputType other, std::string fallback = {}) {
-		return KeyOptions{.fallback = std::move(fallback), .when = [&out, one, other] {
-					  return out.type == one || out.type == other;
-				  }};
+	const auto of = [&out](OutputType one, OutputType other, std::string fallback = {},
+			       std::string after = {}) {
+		return KeyOptions{
+			.fallback = std::move(fallback),
+			.after = std::move(after),
+			.when = [&out, one, other] { return out.type == one || out.type == other; }};
 	};
 	const auto with_output = [&out](auto step) {
 		return [&out, step](ConfigReader &section, auto...) { step(section, out); };
@@ -134,25 +136,28 @@ ConfigKeys output_keys(OutputSettings &out)
 			section.refuse("framing", "needs transport: tcp or tls");
 	};
 	// clang-format off
-	return {
+	return join_keys({{
 		{"log_export.outputs[].type", one_of(logs::type_names, out.type).then(with_output(apply_type)), "The type decides which other keys the output accepts.", {.fallback = "required"}},
 		{"log_export.outputs[].name", setting::string(out.name, "name").then(check_name), "Unique name in metrics and messages.", {.fallback = "the type"}},
-		{"log_export.outputs[].records", setting::choice({logs::topic_names.begin(), logs::topic_names.end()}).list(logs::topic_names.size()).read_by(with_output(read_topics)), "The [records](logs.md) to send. An `ipfix` output takes `flows`, `nat` or both. The other types take all but `nat`.", {.fallback = "`[denials, admin]`, or `[flows, nat]` for `ipfix`"}},
+		{"log_export.outputs[].records", setting::choice({logs::topic_names.begin(), logs::topic_names.end()}).list(logs::topic_names.size()).read_by(with_output(read_topics)).shows(yaml_list(topics_of(out))), "The [records](logs.md) to send. An `ipfix` output takes `flows`, `nat` or both. The other types take all but `nat`.", {.fallback = "`[denials, admin]`, or `[flows, nat]` for `ipfix`"}},
 		{"log_export.outputs[].queue_mib", setting::number(out.queue_mib, 1, queue_limit_mib), "Size of the queue. One MiB holds about 2,000 JSON records."},
 		{"log_export.outputs[].path", setting::path(out.path), "For `journal`: the socket of journald. For `file`: a regular file in an existing local directory. A new file has mode 0640.", of(journal, file, text('`', journal_path, "` or `", file_path, '`'))},
 		{"log_export.outputs[].rotate_mib", setting::number(out.rotate_mib, 0, rotate_limit_mib), "For `file`: size at which the file becomes `PATH.1`. 0 turns rotation off.", of(file, file)},
 		{"log_export.outputs[].keep", setting::number(out.keep_count, 1, keep_limit_count), "For `file`: number of rotated files.", of(file, file)},
 		{"log_export.outputs[].transport", one_of(logs::transport_names, out.transport), "For `syslog`: the transport protocol.", of(syslog, syslog)},
-		{"log_export.outputs[].address", setting::string("`HOST`, `HOST:PORT` or `\"[IPV6]:PORT\"`").read_by(with_output(read_collector)), "For `syslog` and `ipfix`: the collector. The default port is 514, 6514 for TLS, and 4739 for IPFIX.", of(syslog, ipfix, "required for these types")},
-		{"log_export.outputs[].framing", one_of(logs::framing_names, out.framing).then(check_framing), "For `syslog`: with `newline`, TCP and TLS send one message on each line (RFC 6587).", of(syslog, syslog)},
+		{"log_export.outputs[].address", setting::string("`HOST`, `HOST:PORT` or `\"[IPV6]:PORT\"`").read_by(with_output(read_collector)).shows(yaml_scalar(format_node_endpoint(out.address))), "For `syslog` and `ipfix`: the collector. The default port is 514, 6514 for TLS, and 4739 for IPFIX.", of(syslog, ipfix, "required for these types", "log_export.outputs[].queue_mib")},
 		{"log_export.outputs[].facility", one_of(facility_names, out.facility), "For `syslog`: the facility of the messages.", of(syslog, syslog)},
+	}, hidden_if(out.transport == Transport::udp, {
+		{"log_export.outputs[].framing", one_of(logs::framing_names, out.framing).then(check_framing), "For `syslog`: with `newline`, TCP and TLS send one message on each line (RFC 6587).", of(syslog, syslog)},
+	}), hidden_if(out.transport != Transport::tls, {
 		{"log_export.outputs[].server_name", host_value(out.tls.server_name), "For `syslog` over TLS: the name or IP address that the server's certificate must have.", of(syslog, syslog, "the host in `address`")},
 		{"log_export.outputs[].ca_path", setting::path(out.tls.ca_path), "For `syslog` over TLS: PEM certificates that verify the server. Verification cannot be turned off.", of(syslog, syslog, "the system's CAs")},
 		{"log_export.outputs[].cert_path", setting::path(out.tls.cert_path), "For `syslog` over TLS: a client certificate in PEM. Each new connection reads it and its key again.", of(syslog, syslog)},
 		{"log_export.outputs[].key_path", setting::path(out.tls.key_path), "For `syslog` over TLS: the unencrypted key of that certificate in PEM.", of(syslog, syslog)},
+	}), {
 		{"log_export.outputs[].template_interval_s", setting::number(out.template_interval_s, 1, interval_limit_s), "For `ipfix`: seconds after which the next message repeats the templates.", of(ipfix, ipfix)},
 		{"log_export.outputs[].domain_id", setting::number(out.domain_id, 0, UINT32_MAX), "For `ipfix`: the observation domain.", of(ipfix, ipfix)},
-	};
+	}});
 	// clang-format on
 }
 
@@ -177,41 +182,15 @@ void add_output(ConfigReader &section, std::vector<OutputSettings> &outputs)
 	outputs.push_back(std::move(out));
 }
 
-std::string yaml_of_output(const OutputSettings &output)
-{
-	std::string out =
-		text("{type: ", logs::type_names.at(static_cast<std::size_t>(output.type)),
-		     ", name: ", yaml_scalar(output.name), ", records: ", yaml_list(topics_of(output)),
-		     ", queue_mib: ", output.queue_mib);
-	out += output.path.empty() ? ", address: " + yaml_scalar(format_node_endpoint(output.address))
-				   : ", path: " + yaml_scalar(output.path);
-	if (output.type == OutputType::file)
-		out += text(", rotate_mib: ", output.rotate_mib, ", keep: ", output.keep_count);
-	if (output.type == OutputType::ipfix)
-		out += text(", template_interval_s: ", output.template_interval_s,
-			    ", domain_id: ", output.domain_id);
-	if (output.type == OutputType::syslog)
-		out += text(
-			", transport: ", logs::transport_names.at(static_cast<std::size_t>(output.transport)),
-			", facility: ", facility_names.at(output.facility));
-	if (output.transport != Transport::udp)
-		out += text(", framing: ", logs::framing_names.at(static_cast<std::size_t>(output.framing)));
-	if (output.transport == Transport::tls)
-		out += text(", server_name: ", yaml_scalar(output.tls.server_name),
-			    ", ca_path: ", yaml_or_null(output.tls.ca_path),
-			    ", cert_path: ", yaml_or_null(output.tls.cert_path),
-			    ", key_path: ", yaml_or_null(output.tls.key_path));
-	return out + '}';
-}
-
 } // namespace
 
 ConfigKeys logs_keys(Config &config)
 {
 	static OutputSettings default_output;
 	auto &out = config.of<LogsConfig>();
-	std::vector<std::string> shown(out.outputs.size());
-	std::ranges::transform(out.outputs, shown.begin(), yaml_of_output);
+	std::vector<std::string> shown;
+	for (OutputSettings &output : out.outputs)
+		shown.push_back(yaml_entry(output_keys(output)));
 	const auto add = [&out](ConfigReader &entry) { add_output(entry, out.outputs); };
 	// clang-format off
 	return join_keys({{

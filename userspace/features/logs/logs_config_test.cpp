@@ -23,10 +23,7 @@ Result<Config> with_outputs(const std::string &outputs)
 
 std::string explained(Config config)
 {
-	const ConfigReader::Written none;
-	ConfigPage page(none);
-	explain_keys(page, logs_keys(config));
-	return page.text_of();
+	return explain_keys(logs_keys(config), {});
 }
 
 } // namespace

@@ -16,18 +16,6 @@ namespace {
 constexpr std::uint32_t proxy_thread_limit_count = 1024;
 constexpr const char *fixed_limits = "the proxy has fixed limits and no pool";
 
-KeyValue either(const std::string &off, const std::string &on, bool &out)
-{
-	return setting::choice({off, on})
-		.shows(out ? on : off)
-		.parsed_by([off, on, &out](const std::string &written) -> Result<> {
-			if (written != off && written != on)
-				return refuse(text('\'', written, "' is neither ", off, " nor ", on));
-			out = written == on;
-			return {};
-		});
-}
-
 void read_http_ports(ConfigReader &section, ProxyConfig &out)
 {
 	std::vector<std::uint16_t> ports;
@@ -67,19 +55,12 @@ void open_explicit_port(ConfigReader &section, Config &config, std::uint16_t por
 		section.refuse("port", "it needs an entry of dataplane.host_services, which is full");
 }
 
-void read_earlier_keys(ConfigReader &section, Config &config)
+void warn_if_insecure(Config &config)
 {
 	if (!config.of<ProxyConfig>().verifies_upstream)
 		config.warnings.emplace_back(
 			"tls_intercept.upstream_verify: insecure makes clients accept any server certificate "
-			"on "
-			"intercepted connections; use proxy.upstream_ca for a private CA");
-	for (const char *key : {"io_timeout_secs", "listen_backlog", "h2"}) {
-		if (section.has(key))
-			config.warnings.push_back(
-				text("tls_intercept.", key, " has no effect: ", fixed_limits));
-		section.pass_over(key);
-	}
+			"on intercepted connections; use proxy.upstream_ca for a private CA");
 }
 
 void settle_port(ConfigReader &section, Config &config)
@@ -107,14 +88,14 @@ ConfigKeys proxy_keys(Config &config)
 		{"proxy", setting::mapping().checked_by([&config](ConfigReader &section) { settle_port(section, config); }), ""},
 		{"proxy.port", setting::port(out.port), "TCP port of the [explicit proxy](ports.md#explicit-proxy), for clients that have `HTTPS_PROXY` set."},
 		{"proxy.http_ports", KeyValue{"ports", setting::number(1, UINT16_MAX).schema}.list(NW_HTTP_PORT_LIMIT).read_by(read_ports).shows(yaml_scalars(out.http_ports, format_port)), "On these ports, the Host of plain HTTP is checked under a rule with `hosts`. `[]` turns the check off."},
-		{"proxy.deny_response", either("reset", "forbidden", out.answers_forbidden), "With `forbidden`, a denied HTTP request gets a 403 that names the rule, and a failed server a 502 with the cause. The explicit port always answers so. Under a rule with only `hosts`, the page names no rule, and only the first request of a connection gets it."},
+		{"proxy.deny_response", setting::choice(out.answers_forbidden, {{"reset", false}, {"forbidden", true}}), "With `forbidden`, a denied HTTP request gets a 403 that names the rule, and a failed server a 502 with the cause. The explicit port always answers so. Under a rule with only `hosts`, the page names no rule, and only the first request of a connection gets it."},
 		{"proxy.upstream_ca", setting::path(out.upstream_ca), "PEM file of CAs that servers may use besides the system's CAs. It may hold a missing intermediate. The file has at most 2 MiB."},
 	}, upstream_keys(out.upstream), {
 		{"proxy.log_queries", setting::flag(out.logs_queries), "The [access log](logs.md#requests) includes queries, which often contain tokens."},
 		{"proxy.threads", setting::number(out.threads, 1, proxy_thread_limit_count), "Threads that serve connections.", {.otherwise = "one per CPU"}},
 		{"proxy.binary", setting::path(out.binary), "Path of `neuwerk-proxy`.", {.otherwise = "next to neuwerkd"}},
-		{"tls_intercept", setting::mapping().checked_by([&config](ConfigReader &section) { read_earlier_keys(section, config); }), ""},
-		{"tls_intercept.upstream_verify", either("insecure", "strict", out.verifies_upstream), "With `insecure`, the proxy accepts any server certificate on intercepted connections."},
+		{"tls_intercept", setting::mapping().checked_by([&config](ConfigReader &) { warn_if_insecure(config); }), ""},
+		{"tls_intercept.upstream_verify", setting::choice(out.verifies_upstream, {{"insecure", false}, {"strict", true}}), "With `insecure`, the proxy accepts any server certificate on intercepted connections."},
 		{"tls_intercept.io_timeout_secs", setting::anything(), fixed_limits, {.status = KeyStatus::ignored}},
 		{"tls_intercept.listen_backlog", setting::anything(), fixed_limits, {.status = KeyStatus::ignored}},
 		{"tls_intercept.h2", setting::anything(), fixed_limits, {.status = KeyStatus::ignored}},

@@ -77,8 +77,8 @@ ConfigKeys upstream_keys(UpstreamConfig &out)
 {
 	static HostCaConfig default_ca;
 	std::vector<std::string> shown;
-	for (const auto &[hosts, path] : out.host_cas)
-		shown.push_back(text("{hosts: ", yaml_scalars(hosts), ", path: ", yaml_scalar(path), '}'));
+	for (HostCaConfig &each : out.host_cas)
+		shown.push_back(yaml_entry(host_ca_keys(each)));
 	const auto add_ca = [&out](ConfigReader &entry) {
 		HostCaConfig &added = out.host_cas.emplace_back();
 		read_keys(entry, host_ca_keys(added), "proxy.host_cas[].");
