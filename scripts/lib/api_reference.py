@@ -27,11 +27,15 @@ class GeneratorError(Exception):
     """A file cannot be generated. The message says what to do."""
 
 
+def build(root: Path, program: str) -> bool:
+    """Builds a program of the preset dev, because an older one would bring back older declarations."""
+    return not subprocess.run(["bash", "-c", f". scripts/lib/build.sh; nw_build dev {Path(program).name}"], cwd=root,
+                              env={**os.environ, "NW_IS_CONFIGURED": "1" if (root / program).exists() else ""},
+                              stdout=subprocess.DEVNULL, check=False).returncode
+
+
 def served_document(root: Path) -> str:
-    """Builds the route table first, because an older program would bring back older schemas."""
-    if subprocess.run(["bash", "-c", ". scripts/lib/build.sh; nw_build dev nw_api_host"], cwd=root,
-                      env={**os.environ, "NW_IS_CONFIGURED": "1" if (root / HOST).exists() else ""},
-                      stdout=subprocess.DEVNULL, check=False).returncode:
+    if not build(root, HOST):
         raise GeneratorError(f"{HOST} does not build")
     with tempfile.TemporaryDirectory() as folder, subprocess.Popen(
             [root / HOST, folder], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as host:

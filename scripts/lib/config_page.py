@@ -7,18 +7,20 @@ program knows the defaults and ranges. The table after `<!-- keys: PREFIX… -->
 import json
 import re
 import subprocess
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+from api_reference import build
+
 Json = dict[str, Any]
 PAGE, CONFIG_SCHEMA, POLICY_SCHEMA = (f"docs/reference/{name}" for name in ("config.md", "config.schema.json", "policy.schema.json"))
+PROGRAM = "build/dev/bin/nw_declarations"
 TABLE = re.compile(r"(<!-- keys: (.+) -->\n\n)(?:\|.*\n)*")
 HEADS = {"ignored": ["Ignored key", "Reason"], "aliases": ["Other name", "Key"]}
 APPLIED_BY = {"restart": "", "reload": " A [reload](#what-takes-effect-when) applies a change.",
               "uninstall": " A change needs [`neuwerkd uninstall`](#what-takes-effect-when)."}
-# A row of a table in the source, and the sentences in it.
-ROW, SENTENCE = re.compile(r"^\t+\{.*\},$", re.MULTILINE), re.compile(r', "([^"\\]+\.)"[,}]')
 
 
 def plain(markdown: str) -> str:
@@ -107,28 +109,19 @@ def render(root: Path, program: Path) -> dict[str, str]:
                for name, schema in ((CONFIG_SCHEMA, config), (POLICY_SCHEMA, declared["policy"]))}}
 
 
-def stale_files(root: Path) -> Iterator[str]:
-    """Yields the files that lack the text of a declaration. This needs no build; tests/docs/schemas_test.py compares the rest."""
-    if not (root / PAGE).exists():
+def findings(root: Path, *, should_fix: bool) -> Iterator[tuple[str, str]]:
+    """Yields each file that is stale, with the reason. `should_fix` rewrites stale files."""
+    if not build(root, PROGRAM):
+        yield PAGE, f"{PROGRAM} does not build"
         return
-    sources = (path.read_text() for path in root.glob("userspace/**/*.cpp"))
-    config = "".join(text for text in sources if "setting::" in text)
-    page, policy = (root / PAGE).read_text(), (root / "userspace/policy/language/language.cpp").read_text()
-    if not all(text in page for row in ROW.findall(config) if SENTENCE.search(row)
-               for text in (*SENTENCE.findall(row), *(f"`{path}`" for path in re.findall(r'^\t+\{"(.+?)"', row)))):
-        yield PAGE
-    schema = (root / POLICY_SCHEMA).read_text()
-    if not all(plain(text).replace("[", "") in schema for row in ROW.findall(policy) if "Absent::" in row for text in SENTENCE.findall(row)):
-        yield POLICY_SCHEMA
-
-
-def rewrite(root: Path) -> None:
-    if not (root / "build/dev/build.ninja").exists():
-        subprocess.run(["cmake", "--preset", "dev"], cwd=root, check=True)
-    subprocess.run(["cmake", "--build", "build/dev", "--target", "nw_declarations"], cwd=root, check=True)
-    for name, content in render(root, root / "build/dev/bin/nw_declarations").items():
-        (root / name).write_text(content)
+    for name, content in render(root, root / PROGRAM).items():
+        if content == (root / name).read_text():
+            continue
+        if should_fix:
+            (root / name).write_text(content)
+        else:
+            yield name, "older than the declarations of its keys: scripts/tidy --fix"
 
 
 if __name__ == "__main__":
-    rewrite(Path(__file__).resolve().parents[2])
+    sys.exit("\n".join(what for _, what in findings(Path(__file__).resolve().parents[2], should_fix=True)) or 0)

@@ -95,7 +95,6 @@ class Schemas(unittest.TestCase):
     def test_the_generated_files_are_current(self) -> None:
         for name, content in config_page.render(ROOT, BIN / "nw_declarations").items():
             self.assertTrue((ROOT / name).read_text() == content, f"{name} is stale: run scripts/lib/config_page.py")
-        self.assertEqual(list(config_page.stale_files(ROOT)), [])
 
     def test_every_example_is_valid(self) -> None:
         found = list(examples())

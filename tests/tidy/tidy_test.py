@@ -35,8 +35,8 @@ class Tidy(unittest.TestCase):
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text)
 
-    def tidy(self, *words):
-        done = subprocess.run([sys.executable, self.tree / "scripts/tidy", "--no-lint", *words],
+    def tidy(self, *words, builds=False):
+        done = subprocess.run([sys.executable, self.tree / "scripts/tidy", *([] if builds else ["--no-lint"]), *words],
                               capture_output=True, text=True)
         return done.returncode, done.stdout + done.stderr
 
@@ -217,16 +217,25 @@ class Tidy(unittest.TestCase):
         self.write_api(kind="integer")
         self.expect(f"{types}: older than docs/reference/openapi.json")
 
-    def test_the_config_page_and_the_policy_schema_follow_the_declarations(self):
-        self.write("userspace/base/keys.cpp", '// Declares keys.\n\t{"log.colour", setting::flag(), "Colours the lines of the log."},\n')
-        self.write("userspace/policy/language/language.cpp", '// Holds keys.\n\t{rule, "id", Absent::null, "The name of the rule."},\n')
-        self.write("docs/reference/config.md", "| `log.colour` | Colours the lines of the log. |\n")
-        self.write("docs/reference/policy.schema.json", '{"description": "The name of the rule."}')
-        self.assertNotIn("older than the declarations", self.tidy()[1])
-        self.change("userspace/base/keys.cpp", "log.colour", "log.color")
-        self.expect("docs/reference/config.md: older than the declarations")
-        self.change("userspace/policy/language/language.cpp", "The name", "The identifier")
-        self.expect("docs/reference/policy.schema.json: older than the declarations")
+    def test_the_config_page_and_the_schemas_follow_the_declarations(self) -> None:
+        key = {"path": "log.size", "words": "1 to 9", "schema": {"maximum": 9}, "limit": 0, "value": "5", "fallback": "",
+               "meaning": "Size of the log.", "aliases": [], "status": "current", "applied_by": "restart"}
+        self.write("declared.json", json.dumps({"keys": [key], "policy": {"$schema": "draft", "description": "The name"}}))
+        self.write("build/dev/bin/nw_declarations", f"#!/bin/sh\ncat {self.tree}/build/built.json\n")
+        (self.tree / "build/dev/bin/nw_declarations").chmod(0o755)
+        self.write("scripts/lib/build.sh", "# Stands in for the compiler.\nnw_build() { cp declared.json build/built.json; }\n")
+        self.write("scripts/lib/lint.py", '"""Stands in for the linters."""\ndef findings(*_):\n    return []\n')
+        self.write("docs/reference/config.md", "<!-- keys: log. -->\n\n")
+        for name in ("config", "policy"):
+            self.write(f"docs/reference/{name}.schema.json", "{}")
+        for before, after, stale in (('"5"', '"6"', "config.md"), ("1 to 9", "1 to 8", "config.md"), ("log.size", "log.bytes", "config.md"),
+                                     (": 9", ": 8", "config.schema.json"), ("The name", "The id", "policy.schema.json")):
+            self.assertEqual(self.tidy("--fix", builds=True)[0], 0)
+            self.change("declared.json", before, after)
+            code, output = self.tidy(builds=True)
+            self.assertEqual((code, f"docs/reference/{stale}: older than the declarations" in output), (1, True), output)
+        (self.tree / "declared.json").unlink()
+        self.assertIn("nw_declarations does not build", self.tidy(builds=True)[1])
 
     def test_a_page_names_only_files_that_exist(self):
         self.write("docs/internals/life-of-a-packet.md", "first `bpf/gone.h`, then [there](gone.md)\n")
