@@ -1,5 +1,6 @@
 // The program neuwerkctl: gives the real world to run().
 #include "base/error_codes.h"
+#include "base/own_directory.h"
 #include "base/read_limit.h"
 #include "base/text.h"
 #include "client/hop_transport.h"
@@ -25,22 +26,13 @@ bool write_to(std::FILE *file, std::string_view text)
 	return std::fwrite(text.data(), 1, text.size(), file) == text.size() && std::fflush(file) == 0;
 }
 
-// Where this program lies, with a trailing slash; empty: unknown.
-std::string own_directory()
-{
-	char path[4096];
-	const ssize_t count = readlink("/proc/self/exe", path, sizeof path);
-	const std::string whole(path, count > 0 ? static_cast<std::size_t>(count) : 0);
-	return whole.substr(0, whole.rfind('/') + 1);
-}
-
 // The neuwerkd beside this program, or in the sbin beside its bin; empty: there is none.
 std::string neighbour()
 {
-	if (const std::string directory = own_directory(); !directory.empty())
+	if (const auto directory = neuwerk::own_directory(); !directory.empty())
 		for (const char *beside : {"neuwerkd", "../sbin/neuwerkd"})
-			if (access((directory + beside).c_str(), X_OK) == 0)
-				return directory + beside;
+			if (access((directory / beside).c_str(), X_OK) == 0)
+				return directory / beside;
 	return {};
 }
 

@@ -2,6 +2,7 @@
 #include "api/http/manual_files.h"
 
 #include "base/files.h"
+#include "base/own_directory.h"
 #include "base/text.h"
 
 #include <algorithm>
@@ -53,9 +54,7 @@ bool is_manual_path(std::string_view path)
 
 std::string installed_manual_directory()
 {
-	std::error_code ignored;
-	return std::filesystem::read_symlink("/proc/self/exe", ignored).parent_path().parent_path() /
-	       "share/neuwerk/manual";
+	return own_directory().parent_path() / "share/neuwerk/manual";
 }
 
 Response manual_response(const std::string &directory, std::string_view path)

@@ -1,6 +1,7 @@
 // Asks the dynamic loader for a program's libraries. The unit's sandbox hides the maps of other processes.
 #include "controller/supervision/program_files.h"
 
+#include "base/own_directory.h"
 #include "base/text.h"
 #include "controller/supervision/run_command.h"
 
@@ -9,17 +10,13 @@
 #include <sys/stat.h>
 
 #include <bit>
-#include <filesystem>
 #include <sstream>
 
 namespace neuwerk::daemon {
 
 std::string program_path(const std::string &configured, const char *name)
 {
-	std::error_code code;
-	if (!configured.empty())
-		return configured;
-	return std::filesystem::read_symlink("/proc/self/exe", code).parent_path() / name;
+	return configured.empty() ? (own_directory() / name).string() : configured;
 }
 
 std::string file_identity(const std::string &path)
