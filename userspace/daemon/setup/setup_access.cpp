@@ -99,6 +99,21 @@ Result<std::string> http_section_for(const SetupWish &request, const SetupHost &
 		    inside.empty() ? "" : text("  tls_san: [", yaml_address(inside), "]\n"));
 }
 
+// neuwerkd opens neither the metrics nor the API while the metrics would listen on a public address.
+void keep_metrics_private(const std::string &management, const SetupHost &host, HostAccess &access)
+{
+	const auto address = parse_ipv4(first_address(host, management));
+	if (!address || listeners_of(Config(), *address))
+		return;
+	const std::string bind = format_endpoint({ipv4_loopback, MetricsConfig::default_port});
+	access.metrics_section = text("metrics:\n  bind: ", bind, '\n');
+	access.warnings.push_back(text(
+		management, " has the public address ", format_address(*address),
+		". The API listens there and requires a login. /metrics and /ready have no login, so they "
+		"listen on ",
+		bind, ": to reach them from other hosts, set metrics.bind and metrics.allow_public_bind"));
+}
+
 std::string format_entries(const Entries &entries)
 {
 	std::string list =
@@ -152,6 +167,8 @@ Result<HostAccess> plan_access(const SetupWish &request, const SetupHost &host,
 			text(request.opens_api ? "SSH and the API are" : "SSH is",
 			     " open to every address on ", request.outside,
 			     ", because an SSH session arrives there: add `sources` to restrict access"));
+	if (!request.management.empty())
+		keep_metrics_private(request.management, host, access);
 	access.host_services = format_entries(entries);
 	return access;
 }

@@ -6,8 +6,9 @@
 namespace neuwerk::daemon {
 
 struct HostAccess {
-	std::string http_section;  // YAML at the top level; empty: the API keeps its default address
-	std::string host_services; // YAML below `dataplane:`
+	std::string http_section;    // YAML at the top level; empty: the API keeps its default address
+	std::string metrics_section; // the same for the metrics
+	std::string host_services;   // YAML below `dataplane:`
 	std::vector<std::string> warnings;
 };
 

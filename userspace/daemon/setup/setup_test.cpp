@@ -144,6 +144,25 @@ TEST_CASE_FIXTURE(Setting, "with a management interface, SSH stays on a data por
 	CHECK(services() == Words{"tcp 22", "icmp"});
 }
 
+TEST_CASE_FIXTURE(Setting, "a public management address gets the API, and the metrics stay on loopback")
+{
+	add_third_card();
+	wish.management = "eth2";
+	wish.may_replace = true;
+	REQUIRE(run());
+	const auto listeners = listeners_of(written(), parse_address("192.0.2.10").value());
+	REQUIRE(listeners);
+	CHECK(listeners->external_url == "https://192.0.2.10:8443");
+	CHECK(format_endpoint(listeners->metrics) == "127.0.0.1:8080");
+	CHECK(shown.find("warning: eth2 has the public address 192.0.2.10.") != std::string::npos);
+	for (const Words &addresses : {Words{"10.9.0.1/24"}, Words{}}) {
+		host.interfaces.back().addresses = addresses;
+		REQUIRE(run());
+		CHECK_FALSE(written().metrics.bind);
+		CHECK(shown.find("public address") == std::string::npos);
+	}
+}
+
 TEST_CASE_FIXTURE(Setting,
 		  "SSH and the API open on the outside only for an administrator who is connected there")
 {
