@@ -5,7 +5,8 @@ PAGE = "docs/reference/verdicts.md"
 ENTRY = re.compile(r'X\((\w+),\s*(\w+),\s*"([^"]*)"\)')
 FATES = [
     ("forward", "The packet is sent out through a data port."),
-    ("slow", "XDP passes the packet to the poller, the user-space slow path. The poller then assigns its own verdict."),
+    ("slow", "The packet goes to a program in user space. With `passed_to_proxy`, XDP passes it through the network stack to\n"
+             "`neuwerk-proxy`. Otherwise, it goes to the poller, the slow path, which then assigns its own verdict."),
     ("kernel", "The packet is delivered to the network stack of the appliance itself.\n\n"
                "DHCP replies (to UDP port 68, or 546 for DHCPv6) reach the host, so a data port can obtain a lease.\n"
                "The broadcast requests of DHCP clients count as `dropped_not_for_us` unless `dataplane.host_services` lists `dhcp`."),
