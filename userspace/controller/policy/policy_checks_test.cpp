@@ -10,6 +10,10 @@ using namespace neuwerk::daemon;
 
 namespace {
 
+// These are the released numbers of docs/reference/compatibility.md.
+constexpr std::uint32_t sets_level = 4, gateway_level = 5, any_resolver_level = 6, enabled_level = 8,
+			asymmetric_level = 9;
+
 constexpr std::string_view ssh_forward =
 	R"({"inbound":[{"id":"ssh","from":["any"],"proto":"tcp","ports":[22],"forward_to":"10.0.0.5:2222"}]})";
 
@@ -18,7 +22,7 @@ constexpr std::string_view ssh_forward =
 TEST_CASE_FIXTURE(ControllerFixture, "gateway features are refused until every member knows them")
 {
 	start();
-	repository.members_level = state::policy_gateway_version - 1;
+	repository.members_level = gateway_level - 1;
 	REQUIRE(write(R"({"source_groups":[{"id":"g","mode":"enforce","sources":{"ips":["10.0.0.5"]}}]})"));
 	const auto is_refused = [](const Result<PolicyWritten> &written) {
 		return !written && written.error().what.starts_with("upgrade the remaining members");
@@ -52,22 +56,20 @@ TEST_CASE_FIXTURE(ControllerFixture, "each key and value needs exactly its featu
 		{state::policy_hosts_version, in_match(R"("hosts":["example.com"])")},
 		{state::policy_hosts_version, in_match(R"("proto":["tcp","udp"])")},
 		{state::policy_hosts_version, in_test(to_port + R"("to":"example.com","expect":"deny")")},
-		{state::policy_sets_version, R"({"sets":[{"id":"s","entries":["192.0.2.1"]}]})"},
-		{state::policy_sets_version,
-		 in_rule(R"("action":"allow","expires":"2099-01-01","match":{})")},
-		{state::policy_sets_version, in_group(clients + R"("threat_action":"deny")")},
-		{state::policy_sets_version,
+		{sets_level, R"({"sets":[{"id":"s","entries":["192.0.2.1"]}]})"},
+		{sets_level, in_rule(R"("action":"allow","expires":"2099-01-01","match":{})")},
+		{sets_level, in_group(clients + R"("threat_action":"deny")")},
+		{sets_level,
 		 in_group(R"("sources":{"kubernetes":[{"integration":"k","node_selector":{}}]})")},
-		{state::policy_gateway_version, in_group(clients + R"("default_action":"REJECT")")},
-		{state::policy_gateway_version, in_match(R"("proto":["tcp",47])")},
-		{state::policy_gateway_version, in_test(to_server + R"("proto":"esp","expect":"deny")")},
-		{state::policy_gateway_version, in_test(to_server + to_port + R"("expect":"reject")")},
-		{state::policy_gateway_version,
-		 in_test(to_server + to_port + R"("inbound":true,"expect":"deny")")},
+		{gateway_level, in_group(clients + R"("default_action":"REJECT")")},
+		{gateway_level, in_match(R"("proto":["tcp",47])")},
+		{gateway_level, in_test(to_server + R"("proto":"esp","expect":"deny")")},
+		{gateway_level, in_test(to_server + to_port + R"("expect":"reject")")},
+		{gateway_level, in_test(to_server + to_port + R"("inbound":true,"expect":"deny")")},
 		{state::list_options_version,
 		 R"({"sets":[{"id":"s","feeds":["f"]}],"inbound":[{"id":"i","from_sets":["s"],"proto":"tcp",)"
 		 R"("ports":[22],"forward_to":"10.0.0.5"}]})"},
-		{state::policy_asymmetric_version, in_match(R"("internal":true,"asymmetric":true)")}};
+		{asymmetric_level, in_match(R"("internal":true,"asymmetric":true)")}};
 	const auto is_supported = [&](const std::string &document, std::uint32_t level) {
 		repository.members_level = level;
 		return check_member_support(repository, policy::parse(document, policy::Syntax::json).value())
@@ -91,9 +93,9 @@ TEST_CASE_FIXTURE(ControllerFixture, "any_resolver is refused until every member
 	const std::string group =
 		R"({"source_groups":[{"id":"g","mode":"enforce","sources":{"ips":["10.0.0.5"]})";
 	const std::string with_key = group + R"(,"any_resolver":true}]})";
-	repository.members_level = state::policy_any_resolver_version - 1;
+	repository.members_level = any_resolver_level - 1;
 	CHECK_FALSE(write(with_key));
-	repository.members_level = state::policy_any_resolver_version;
+	repository.members_level = any_resolver_level;
 	CHECK(write(with_key).value().record.document.find("any_resolver") != std::string::npos);
 	CHECK(write(group + "}]}").value().record.document.find("any_resolver") == std::string::npos);
 }
@@ -119,7 +121,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "enabled: false waits for older members, an
 	      group + R"("rules":[{"id":"r","enabled":false,"action":"allow","match":{"dst_ips":["192.0.2.1"]}}]}]})",
 	      group + R"("rules":[]}],"inbound":[{"id":"no","enabled":false,"action":"deny","from":["192.0.2.1"]}]})",
 	      group + R"("rules":[]}],"inbound":[],"sets":[{"id":"s","enabled":false,"entries":["192.0.2.1"]}]})"}) {
-		repository.members_level = state::policy_enabled_version - 1;
+		repository.members_level = enabled_level - 1;
 		CHECK_FALSE(write(document));
 		repository.members_level++;
 		for (const auto written = write(document).value();
