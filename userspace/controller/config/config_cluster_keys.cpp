@@ -128,22 +128,22 @@ Result<> lay_over(const ClusterFlags &flags, ClusterKeys &keys)
 	if (!flags.join_seeds.empty())
 		keys.member.join_seeds.clear();
 	const ConfigKeys rows = store_keys(keys);
-	for (const auto &[flag, key, values] :
-	     {std::tuple("--cluster-bind", "bind", one(flags.bind)),
-	      {"--cluster-join-bind", "join_bind", one(flags.join_bind)},
-	      {"--cluster-advertise", "advertise", one(flags.advertise)},
-	      {"--join", "join_seed", flags.join_seeds},
-	      {"--cluster-data-dir", "data_dir", one(flags.data_directory)},
-	      {"--node-id-path", "node_id_path", one(flags.node_id_path)},
-	      {"--bootstrap-token-path", "token_path", one(flags.token_path)}}) {
-		const auto row = std::ranges::find(rows, text("cluster.store.", key), &ConfigKey::path);
+	for (const auto &[flag, path, values] :
+	     {std::tuple("--cluster-bind", "cluster.store.bind", one(flags.bind)),
+	      {"--cluster-join-bind", "cluster.store.join_bind", one(flags.join_bind)},
+	      {"--cluster-advertise", "cluster.store.advertise", one(flags.advertise)},
+	      {"--join", "cluster.store.join_seed", flags.join_seeds},
+	      {"--cluster-data-dir", "cluster.store.data_dir", one(flags.data_directory)},
+	      {"--node-id-path", "cluster.store.node_id_path", one(flags.node_id_path)},
+	      {"--bootstrap-token-path", "cluster.store.token_path", one(flags.token_path)}}) {
+		const auto row = std::ranges::find(rows, path, &ConfigKey::path);
 		if (values.size() > seed_limit_count)
 			return refuse_flag(flag,
 					   text(values.size(), " seeds; the limit is ", seed_limit_count));
 		for (const std::string &written : values) {
 			if (const auto parsed = row->value.parse(written); !parsed)
 				return refuse_flag(flag, parsed.error().what);
-			keys.names[key] = flag;
+			keys.names[row->path.substr(row->path.rfind('.') + 1)] = flag;
 		}
 	}
 	return {};
