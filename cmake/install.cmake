@@ -18,7 +18,7 @@ function(nw_install_text destination)
 		set(NW_FILES [[${ARGN}]])
 		set(NW_DESTINATION [[${destination}]])
 		set(NW_STAGE [[${CMAKE_BINARY_DIR}/installed]])
-		set(NW_PLACES [[sbin=${CMAKE_INSTALL_SBINDIR};bin=${CMAKE_INSTALL_BINDIR};share/doc/neuwerk=${CMAKE_INSTALL_DOCDIR}]])
+		set(NW_PLACES [[sbin=${CMAKE_INSTALL_SBINDIR};bin=${CMAKE_INSTALL_BINDIR};share=share;share/doc/neuwerk=${CMAKE_INSTALL_DOCDIR}]])
 		include([[${CMAKE_SOURCE_DIR}/cmake/install_text.cmake]])")
 endfunction()
 
@@ -36,6 +36,7 @@ install(FILES bpf/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR}/bpf)
 install(DIRECTORY docs monitoring DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(FILES ${packaging}/config.yaml ${packaging}/kubernetes-rbac.yaml DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
 install(DIRECTORY ${packaging}/container/compose DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
+install(DIRECTORY ${packaging}/ecmp DESTINATION share/neuwerk USE_SOURCE_PERMISSIONS)
 
 # The static site. neuwerkd finds it relative to its own file, also in the build directory. It is no part of `product`,
 # so that the demo does not wait for it.
