@@ -41,9 +41,8 @@ class Cases:
                 self.kill(first, held_at_death)
             self.assertGreater(denied.sent, 100)
             self.assertEqual(denied.arrived(), 0)
-            if self.mode != "raft":  # The dead leader's successor may not be elected yet.
-                self.site.apply(policy("deny", {"id": "control", "action": "allow", "match": {"proto": "tcp", "dst_ports": [CLOSED_PORT]}}))
-                eventually(denied.arrived, "the server counts these packets once they are allowed")
+            self.site.apply(policy("deny", {"id": "control", "action": "allow", "match": {"proto": "tcp", "dst_ports": [CLOSED_PORT]}}))
+            eventually(denied.arrived, "the server counts these packets once they are allowed")
 
     def join(self, node, held: OpenConnections) -> None:
         cached = [self.site.resolve(fresh_name()) for _ in range(CONNECTION_COUNT)]

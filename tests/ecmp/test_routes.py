@@ -95,6 +95,12 @@ class Routes(unittest.TestCase):
                 self.assert_stays(self.site.nodes, 1)
             self.assertEqual(list(held.use()), ["alive"])
 
+    def test_a_drain_can_wait_although_the_connections_have_moved(self) -> None:
+        with OpenConnections(self.site, 30):
+            self.addCleanup(self.node.ctl, "drain", "--undo")
+            self.node.ctl("drain", "--wait", "--timeout", "30s")
+            self.assertEqual(self.site.next_hops(), {node.address for node in self.others})
+
     def test_a_download_that_moves_is_reset(self) -> None:
         self.addCleanup(TcpServer(self.site.internet, DOWNLOAD, send_forever).close)
         downloads = [self.enterContext(self.site.client.connect((FAR, DOWNLOAD))) for _ in range(30)]

@@ -87,6 +87,7 @@ class Gateway(Machine):
         del self.config["cluster"], self.config["integration"]
         self.config |= {"server": {"name": f"gate{number}", "zone": "site"}, "secrets": {"directory": str(self.directory / "secrets")},
                         "policy": {"internal_cidr": "10.0.0.0/8", "dns_binding": "strict"},
+                        "balancer": {"addresses": [RESOLVER], "drain_idle_secs": 5, "drain_delay_secs": 1},
                         "dns": {"upstreams": [FAR], "client_queries_per_second": 0}}
 
     def plug_in(self) -> None:
@@ -99,7 +100,7 @@ class Gateway(Machine):
                   f"nw_enable_redirect {here}:{side} {switch.namespace}:node{self.number}")
             ip(switch, f"link set node{self.number} master lan")
             ip(self.gate, f"address add {address}/24 dev {side}")
-        ip(self.gate, f"route add {CLIENTS} via {ROUTER}", f"route add default via {UPLINK}", f"address add {RESOLVER}/32 dev inside")
+        ip(self.gate, f"route add {CLIENTS} via {ROUTER}", f"route add default via {UPLINK}")
         if self.site.has_ipv6:
             enable_ipv6(self.gate, "inside", "outside")
             ip(self.gate, f"address add 2001:db8::{last}/64 dev inside", f"address add 2001:db8:2::{last}/64 dev outside",
@@ -240,7 +241,7 @@ class ActiveGateways(contextlib.ExitStack):
         self._join_fabric(event_acl=["members"])
         self.control_plane = control = Gateway(self, CONTROL_PLANE_NUMBER)
         self._plug_in(control)
-        del control.config["dataplane"], control.config["dns"]
+        del control.config["dataplane"], control.config["dns"], control.config["balancer"]
         ca = self_signed(self.directory, "ca", days=365)
         for node, role, ca_key, address in ((control, "control_plane", "client_ca_file", ":9443"),
                                             *((node, "data_plane", "ca_file", [control.endpoint]) for node in self.nodes)):
