@@ -19,6 +19,16 @@ NW_STEP const struct nw_decision *nw_decision_of(const struct nw_config *config,
 	return nw_env_decision(decision + (generation & 1) * config->policy_decision_limit);
 }
 
+// Returns NW_INSPECT_ANY_RESOLVER for an audited deny in a group with any_resolver, whose finding needs the
+// server name. Only that decision has NW_DECISION_CHECKS_NAME without a grant set.
+NW_STEP __u32 nw_audit_inspection(const struct nw_decision *decision)
+{
+	const __u32 both = NW_DECISION_RAW_DENY | NW_DECISION_CHECKS_NAME;
+	__u32 below_zero = (((decision->flags & both) ^ both) | decision->grant_set) - 1;
+	__asm__("" : "+r"(below_zero)); // A branch would double the paths for the verifier.
+	return below_zero >> 16 & NW_INSPECT_ANY_RESOLVER;
+}
+
 // Fails closed: a missing generation, node or decision gives dropped_no_policy. The generation is read once,
 // so a packet never sees two policies. With NW_INSPECT_TLS, no rule has decided yet: the packet is allowed,
 // and the caller must see to it that the connection is inspected.
@@ -50,7 +60,8 @@ NW_STEP enum nw_verdict nw_walk_policy(struct nw_passage *passage, const struct 
 	const struct nw_decision *decision = nw_decision_of(passage->config, generation, passage->decision);
 	if (!decision)
 		return NW_VERDICT_dropped_no_policy;
-	passage->inspection = (__u8)(question.inspection | nw_host_inspection(decision));
+	passage->inspection =
+		(__u8)(question.inspection | nw_host_inspection(decision) | nw_audit_inspection(decision));
 	if (!(question.inspection & NW_INSPECT_TLS) || nw_env_skips_tls(question.inspection))
 		return (enum nw_verdict)decision->verdict;
 	if (question.inspection & NW_INSPECT_ANY_RESOLVER && decision->verdict != NW_VERDICT_forwarded_in_xdp)

@@ -210,9 +210,7 @@ public:
 			add_drop(full_set, full_set, NW_VERDICT_dropped_protocol);
 			out_.entries.back().set[NW_FIELD_SERVICE] = services_.number_of(tunnel_services);
 		}
-		add(full_set, full_set, full_set, full_set,
-		    decide(policy.default_policy, policy.default_mode, NW_VERDICT_denied_by_default,
-			   {NW_NO_GROUP, NW_NO_RULE}));
+		add_default(policy);
 		for (const auto &[set, clients, alias] : policy.aliases)
 			out_.aliases.push_back(
 				{set, families_.source.intervals_of({clients}),
@@ -324,6 +322,29 @@ private:
 				add_rule(rule, source, index, static_cast<std::uint32_t>(place), 0);
 	}
 
+	// A group with any_resolver learns its names from audited connections, so the poller reads them.
+	static void read_names_if_audited(nw_decision &decision)
+	{
+		if (decision.flags & NW_DECISION_RAW_DENY && decision.verdict == NW_VERDICT_forwarded_in_xdp)
+			decision.flags |= NW_DECISION_CHECKS_NAME;
+	}
+
+	void add_default(const model::Policy &policy)
+	{
+		const nw_decision decision = decide(policy.default_policy, policy.default_mode,
+						    NW_VERDICT_denied_by_default, {NW_NO_GROUP, NW_NO_RULE});
+		for (const model::SourceGroup &group : policy.source_groups) {
+			if (!group.takes_any_resolver || policy.default_mode != model::Mode::audit)
+				continue;
+			if (const Intervals members = families_.source.intervals_of(group.sources.prefixes);
+			    !members.empty())
+				read_names_if_audited(add(number(sources_, members, NW_NO_GROUP), full_set,
+							  full_set, full_set, decision)
+							      .decision);
+		}
+		add(full_set, full_set, full_set, full_set, decision);
+	}
+
 	// The services that a default or a grant may allow.
 	std::uint32_t ordinary_services()
 	{
@@ -348,6 +369,9 @@ private:
 			    each.action == model::Action::allow && !each.match.hosts.empty())
 				out_.entries.back().decision.flags |=
 					NW_DECISION_ANY_RESOLVER | NW_DECISION_CHECKS_NAME;
+			if (group.takes_any_resolver && out_.entries.size() > count && !has_grant_set(each) &&
+			    !has_names(each.match) && has_any_destination(each.match))
+				read_names_if_audited(out_.entries.back().decision);
 			set += has_guards(each) ? 1 : 0;
 			if (has_guards(each) && out_.entries.size() > count)
 				add_guards(each, group, passes_everything);
@@ -374,6 +398,8 @@ private:
 			add(source, full_set, drops ? full_set : ordinary_services(), full_set,
 			    decide(*group.default_action, group.mode, NW_VERDICT_denied_by_group,
 				   {index, NW_NO_RULE}));
+		if (group.default_action && group.takes_any_resolver)
+			read_names_if_audited(out_.entries.back().decision);
 	}
 
 	// Follows the entry of the rule. A deny in audit mode allows what it matches, so an audited rule gets

@@ -62,6 +62,7 @@ Result<Entries> entries_of(const model::SourceGroup &group, const RuleChange &ch
 		return Entries();
 	model::Policy alone{};
 	alone.source_groups.push_back({group.id, 0, group.mode, group.sources, {change.rule}, {}});
+	alone.source_groups[0].takes_any_resolver = group.takes_any_resolver;
 	if (has_tunnels) // This rule replaces those of the policy that name ESP or GRE.
 		alone.source_groups[0].rules.push_back({.match = {.protocol = IPPROTO_ESP}});
 	if (const auto compilable = check_compilable(alone); !compilable)
@@ -159,6 +160,8 @@ Result<Editor::Step> Editor::after(const model::Policy &policy, const RuleChange
 		return needs_compiler("internal rules precede all groups");
 	if ((old && names_tunnel(*old)) || (rule && names_tunnel(*rule) && !gateway.has_tunnels))
 		return needs_compiler("the first or last rule for ESP or GRE changes the other entries");
+	if (policy.default_mode == model::Mode::audit && uses_any_resolver(policy))
+		return needs_compiler("the audited default has an entry for each group with any_resolver");
 	if (!keeps_grants(group, old, rule))
 		return needs_compiler("other grants");
 	if (!others_keep_order(group, change.places))

@@ -28,7 +28,7 @@ HostsImage hosts_image_of(const model::Policy &policy)
 {
 	const std::string index = hosts_index_of(policy);
 	std::string image = tls_image_of(policy);
-	if (index.empty() && image.empty())
+	if (index.empty() && image.empty() && !uses_any_resolver(policy))
 		return nullptr;
 	nw_hosts_trailer trailer{static_cast<std::uint32_t>(index.size()), 0};
 	if (has_rule(policy, denies_hosts) || has_rule(policy, model::has_guards))

@@ -5,6 +5,7 @@
 #include "dataplane/flows/flow_plan.h"
 #include "dataplane/flows/flow_state.h"
 #include "dataplane/flows/inspection.h"
+#include "dataplane/flows/name_decision.h"
 
 #include "policy/model/abi_address.h"
 #include "path/flow.h"
@@ -271,6 +272,11 @@ void Tracker::end(Pair pair, const nw_flow_line &out, nw_end_reason reason, std:
 	}
 	if (!is_reported)
 		return;
+	if (out.kind & NW_LINE_AWAITS_HELLO && !(out.kind & (NW_LINE_INSPECTED | NW_LINE_CHECKS_HOST))) {
+		const Environment current{&memory_, &sink_, &event_bucket_, now_ns};
+		const EnvironmentScope scope(current);
+		report_silent_flow(out);
+	}
 	nw_event event = flow_event(NW_EVENT_flow_ended, out, pair.outbound, now_ns);
 	event.reason = static_cast<__u8>(reason);
 	// The active policy is asked: an adopted flow has no other memory of its rule, and of a denied flow

@@ -25,6 +25,23 @@ const nw_decision *decision_for(const nw_flow_line &line, const ServerName &name
 	return nullptr;
 }
 
+bool is_audited_by_address(const nw_passage &passage, const nw_flow_line &line)
+{
+	const nw_tuple tuple = nw_outbound_tuple(&line);
+	const nw_decision *decision = nw_decision_of(passage.config, passage.generation, passage.decision);
+	return nw_awaits_name(&passage, &tuple) && allows(decision) && decision->flags & NW_DECISION_RAW_DENY;
+}
+
+// Browsers open connections in advance, so one on a web port shows no need for a rule.
+void report_silent_flow(const nw_flow_line &line)
+{
+	const nw_tuple tuple = nw_outbound_tuple(&line);
+	nw_passage passage{.config = nw_env_config()};
+	if (!nw_is_web_port(&tuple) && decision_for(line, {NameKind::nameless}, passage) &&
+	    is_audited_by_address(passage, line))
+		nw_report(&passage, &tuple, NW_EVENT_audited, NW_VERDICT_forwarded_by_poller, 0);
+}
+
 bool has_allowed_name(const nw_flow_line &line, std::string_view name)
 {
 	nw_passage passage{.config = nw_env_config()};

@@ -17,6 +17,12 @@ struct ServerName {
 [[nodiscard]] const nw_decision *decision_for(const nw_flow_line &line, const ServerName &name,
 					      nw_passage &passage);
 
+// Returns whether XDP has left the report of this audited connection to the poller, which reads its name.
+[[nodiscard]] bool is_audited_by_address(const nw_passage &passage, const nw_flow_line &line);
+
+// Reports such a connection if it ends before its client has sent any data.
+void report_silent_flow(const nw_flow_line &line);
+
 // Returns whether a flow may continue, although a deny by name covers all known names of its address.
 [[nodiscard]] bool has_allowed_name(const nw_flow_line &line, std::string_view name);
 

@@ -12,15 +12,6 @@ bool has_flag(const nw_decision *decision, unsigned flag)
 	return decision && decision->flags & flag;
 }
 
-// XDP leaves the report of such a connection to the poller.
-bool is_audited_by_address(const nw_passage &passage, const nw_flow_line &line)
-{
-	const nw_tuple tuple = nw_outbound_tuple(&line);
-	const nw_decision *decision = nw_decision_of(passage.config, passage.generation, passage.decision);
-	return nw_awaits_name(&passage, &tuple) && allows(decision) &&
-	       has_flag(decision, NW_DECISION_RAW_DENY);
-}
-
 // A handoff does not say what must be inspected, so the policy is evaluated again.
 bool needs_host_check(nw_passage passage)
 {
@@ -55,7 +46,7 @@ nw_verdict Tracker::plan_name_check(Visit &visit, const nw_decision *decision, n
 			return allows_nameless(visit, line) ? NW_VERDICT_dropped_poller_busy
 							    : NW_VERDICT_denied_by_rule;
 		visit.passage = passage;
-	} else if (!has_flag(decision, NW_DECISION_CHECKS_NAME) &&
+	} else if (!(has_flag(decision, NW_DECISION_CHECKS_NAME) && decision->grant_set) &&
 		   (denies_by_name(memory_, visit.passage.generation) ||
 		    (has_flag(decision, NW_DECISION_RAW_DENY) &&
 		     has_any_resolver(memory_, visit.passage.generation)))) {
