@@ -80,6 +80,10 @@ class SlowWithAnyResolver(Rotation):
     name = "rotation-any"
     options = {"any_resolver": True}
 
+    def setUp(self):
+        super().setUp()
+        self.upstream.zone[NAME] = []  # The node resolves the name ahead of time, and must not cache an answer.
+
 
 class SlowRestarts(Rotation):
     name = "rotation-restart"

@@ -26,8 +26,9 @@ const ConfigSection Dns::config_section{dns_keys, [](const Config &config) {
 						return names::check_upstream_ca(config.of<DnsConfig>().proxy);
 					}};
 
-Dns::Dns(Context &context, PolicyComponent &policy, AddressSets &sets, FabricNode &fabric)
-    : context_(context), policy_(policy), sets_(sets), fabric_(fabric),
+Dns::Dns(Context &context, PolicyComponent &policy, AddressSets &sets, NamedSets &named_sets,
+	 FabricNode &fabric)
+    : context_(context), policy_(policy), sets_(sets), named_sets_(named_sets), fabric_(fabric),
       config_(context.config.of<DnsConfig>()),
       sharing_(fabric.links(), config_.fabric, context.config.gossip.zone), server_(context.config)
 {
@@ -51,6 +52,7 @@ Result<> Dns::start(Phase phase)
 						       [this] { follow_addresses(); })
 						.has_value();
 		follow_addresses();
+		prefetch_->start();
 		context_.loop.every(address_period, [this, is_watched] {
 			if (!is_watched || needs_retry_)
 				follow_addresses();
@@ -65,6 +67,8 @@ void Dns::restore()
 	grants_.emplace(names::Grants::Options{context_.clock, memory.grants, memory.hash_seed,
 					       config_.idle_s, config_.refresh_s, config_.sweep_period_s,
 					       std::bind_front(open_contacts, memory)});
+	if (is_on())
+		prefetch_.emplace(context_, named_sets_, *grants_, server_);
 	if (is_on())
 		maintenance_.emplace(context_, *grants_, sharing_, server_).restore();
 	else if (!context_.notify.take_sockets().empty())
@@ -83,7 +87,8 @@ void Dns::follow_addresses()
 			context_.events,
 			[this] { maintenance_->flush_updates(); },
 			context_.notify.take_sockets(),
-			[this](const std::vector<int> &sockets) { context_.notify.keep_sockets(sockets); }};
+			[this](const std::vector<int> &sockets) { context_.notify.keep_sockets(sockets); },
+			std::bind_front(&NamePrefetch::on_answer, &*prefetch_)};
 	});
 	const bool is_maintained = maintenance_->start();
 	const Result<> changed = policy_.controller().resolvers_changed(std::move(addresses.resolvers));
@@ -93,6 +98,8 @@ void Dns::follow_addresses()
 
 void Dns::stop()
 {
+	if (prefetch_)
+		prefetch_->stop();
 	server_.stop();
 	if (maintenance_)
 		maintenance_->stop();
@@ -115,7 +122,7 @@ Result<> Dns::swap_policy(const PolicySwap &swap, const std::function<Result<>()
 	}
 	const bool has_strict_rules = policy::has_rule(
 		*swap.policy, [](const model::Rule &rule) { return rule.strict_dns_binding; });
-	return grants_->swap_policy(
+	Result<> swapped = grants_->swap_policy(
 		{names::NameRules(*swap.policy, {swap.compile_context.internal, config_.site_resolvers,
 						 sets_.file().tables()}),
 		 closed[config_.allows_private_answers], swap.generation,
@@ -123,6 +130,9 @@ Result<> Dns::swap_policy(const PolicySwap &swap, const std::function<Result<>()
 			 policy::has_rule(*swap.policy, policy::has_tls),
 		 context_.config.dataplane.ipv6, config_.proxy.domains, closed},
 		activate);
+	if (swapped && prefetch_)
+		prefetch_->set_policy(*swap.policy, grants_->policy()->rules);
+	return swapped;
 }
 
 void Dns::resolve(const names::Question &question, const Address &client, const DnsServer::Resolved &done,
@@ -190,12 +200,16 @@ void Dns::add_checks(Checks &checks) const
 		check.is_warning = true;
 		check.detail += "; " + opened;
 	}
+	if (check.ok && prefetch_)
+		prefetch_->add_to(check);
 	set_check(checks, std::move(check));
 }
 
 void Dns::add_metrics(MetricsPage &page) const
 {
 	add_dns_metrics(page, counts(), grants_ ? grants_->counts() : names::Grants::Counts());
+	if (prefetch_)
+		prefetch_->add_metrics(page);
 	if (context_.startup.is_serving && fabric_.has_any())
 		page.counter("dns_shared_grants_refused_total", sharing_.refused_count(),
 			     "Batches of grants without an accepted signer");

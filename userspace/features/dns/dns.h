@@ -5,6 +5,7 @@
 #include "controller/host/host_watch.h"
 #include "features/dns/grant_maintenance.h"
 #include "features/dns/name_lookup.h"
+#include "features/dns/name_prefetch.h"
 #include "telemetry/events/event_feed.h"
 
 namespace neuwerk::daemon {
@@ -17,10 +18,11 @@ struct ConfigSection;
 // Without dns.upstreams there is no proxy, and the component only keeps the map `grants` empty.
 class Dns final : public Component, public NameLookup {
 public:
-	using Dependencies = Needs<PolicyComponent, AddressSets, FabricNode>;
+	using Dependencies = Needs<PolicyComponent, AddressSets, NamedSets, FabricNode>;
 	static const ConfigSection config_section;
 
-	Dns(Context &context, PolicyComponent &policy, AddressSets &sets, FabricNode &fabric);
+	Dns(Context &context, PolicyComponent &policy, AddressSets &sets, NamedSets &named_sets,
+	    FabricNode &fabric);
 
 	[[nodiscard]] Result<> start(Phase phase) override;
 	void stop() override; // answers the pending queries, then saves the grants
@@ -58,6 +60,7 @@ private:
 	Context &context_;
 	PolicyComponent &policy_;
 	AddressSets &sets_;
+	const NamedSets &named_sets_;
 	const FabricNode &fabric_;
 	const DnsConfig &config_;
 	std::optional<names::Grants> grants_; // from the phase `restore` on
@@ -66,6 +69,7 @@ private:
 	HostWatch address_watch_;
 	bool needs_retry_ = true;                     // of follow_addresses()
 	std::optional<GrantMaintenance> maintenance_; // only with a proxy
+	std::optional<NamePrefetch> prefetch_;        // likewise
 	telemetry::Subscriptions subscriptions_;
 };
 

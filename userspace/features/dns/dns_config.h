@@ -20,6 +20,7 @@ struct DnsConfig {
 	std::vector<Address> targets;
 	policy::Resolvers resolvers{.checks_server_names = true}; // without the addresses of this host
 	std::uint32_t idle_s = 420, sweep_period_s = 30, refresh_s = 86'400;
+	std::uint32_t prefetch_queries_per_second = 600; // 0: no name is resolved ahead of time
 	bool allows_private_answers = false;
 	std::vector<Network> protected_networks, site_resolvers;
 	std::string fabric; // empty: grants are not shared

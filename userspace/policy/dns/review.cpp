@@ -4,6 +4,7 @@
 #include "base/syntax_fault.h"
 #include "base/text.h"
 #include "policy/hosts/hosts.h"
+#include "policy/dns/any_resolver.h"
 #include "policy/dns/tables.h"
 #include "policy/dns/tls_review.h"
 #include "policy/model/rule_traits.h"
@@ -112,6 +113,12 @@ void review_hosts(const NameRules::Tables &tables, const model::Policy &policy, 
 	};
 	for (const NameRule &rule : group.rules)
 		warn(rule, tables.has_denials ? hidden_entry(tables, group, written, rule) : "");
+	std::set<std::string_view> warned; // A rule with sets has several parts.
+	for (const NameRule &rule : group.rules)
+		if (const std::string problem =
+			    group.takes_any_resolver ? wildcard_problem(written.rules[rule.index]) : "";
+		    !problem.empty() && warned.insert(rule.id).second)
+			warn(rule, problem);
 	const auto open = std::ranges::find_if(written.rules, opens_https);
 	const auto allow = std::ranges::find(group.rules, false, &NameRule::denies);
 	if (open != written.rules.end() && allow != group.rules.end() && !allows_rest(tables, group) &&

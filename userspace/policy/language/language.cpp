@@ -69,7 +69,7 @@ constexpr Key keys[] = {
 	{group, "rules", Absent::list, may, objects, rule, "`[]`", "Rules of the group. The first matching rule decides."},
 	{group, "default_action", Absent::null, may, action, none, "none: the next group is evaluated", "Action when no rule of the group matches."},
 	{group, "threat_action", Absent::stays, may, threat_action, none, "`alert`", "With `deny`, the entries of all [threat feeds](../policy/lists.md#threat-intelligence) are denied before the first rule of the group."},
-	{group, "any_resolver", Absent::stays, may, flag, none, "`false`", "With `true`, `hosts` also allows TLS and HTTP of clients that [resolve names elsewhere](../policy/dns.md#any_resolver)."},
+	{group, "any_resolver", Absent::stays, may, flag, none, "`false`", "With `true`, `hosts` also applies to clients that [resolve names elsewhere](../policy/dns.md#any_resolver)."},
 
 	{sources, "cidrs", Absent::list, may, prefixes, none, "`[]`", "Source networks. `0.0.0.0/0` matches every IPv4 client on the inside, and `::/0` every IPv6 client."},
 	{sources, "ips", Absent::list, may, addresses, none, "`[]`", "Individual source addresses."},

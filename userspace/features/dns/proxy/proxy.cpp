@@ -360,8 +360,9 @@ void Proxy::Core::conclude(Forwarder::Outcome outcome)
 		}
 		if (client.role == Client::Role::refresh) {
 			const Answer answer = outcome.answer.value_or(Answer());
-			deps.grants.on_refreshed({query.name, query.type == type::a}, answer.addresses,
-						 answer.aliases);
+			const Question question{query.name, query.type == type::a};
+			deps.grants.on_refreshed(question, answer.addresses, answer.aliases);
+			deps.on_refreshed(question, outcome.answer ? &answer : nullptr);
 			continue;
 		}
 		if (client.role == Client::Role::lookup && !probes_.contains(client.source_id))

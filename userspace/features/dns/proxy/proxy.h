@@ -70,6 +70,10 @@ struct Probe {
 	[[nodiscard]] std::string explanation() const;
 };
 
+struct Answer;
+// Receives the outcome of Proxy::refresh(). The answer is null if no upstream gave one.
+using RefreshListener = std::function<void(const Question &, const Answer *)>;
+
 class Proxy {
 public:
 	struct Dependencies { // must outlive the proxy
@@ -77,6 +81,7 @@ public:
 		Grants &grants;
 		Wire &wire;
 		telemetry::EventFeed &events;
+		RefreshListener on_refreshed = [](const Question &, const Answer *) {};
 	};
 	explicit Proxy(Dependencies deps);
 	~Proxy();
@@ -91,7 +96,7 @@ public:
 	// 0. Such a lookup may end early (optional_lookups.h), unless a rule needs the address.
 	void resolve(const Address &client, const Question &question, std::function<void(Probe)> on_result,
 		     std::uint16_t parent_port = 0);
-	void refresh(const Question &question); // from Grants::take_refreshes
+	void refresh(const Question &question); // from Grants::take_refreshes, or a Prefetcher
 	void on_broken(ChannelId channel);
 	void tick();
 	[[nodiscard]] Instant deadline() const;

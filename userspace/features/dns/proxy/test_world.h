@@ -114,7 +114,10 @@ struct World : Wire {
 			denials.push_back(text(denial.is_audited ? "audited " : "denied ", denial.name, ' ',
 					       denial.group, '/', denial.rule));
 		});
-		proxy.emplace(Proxy::Dependencies{settings, grants, *this, events});
+		proxy.emplace(Proxy::Dependencies{settings, grants, *this, events,
+						  [this](const Question &question, const Answer *answer) {
+							  on_refreshed(question, answer);
+						  }});
 		enforce(group(allow("example$")));
 	}
 
@@ -232,6 +235,7 @@ struct World : Wire {
 	std::vector<Sent> sent;
 	std::vector<std::string> replies, denials;
 	std::function<void()> on_reply;
+	RefreshListener on_refreshed = [](const Question &, const Answer *) {};
 	telemetry::EventFeed events;
 	telemetry::Subscription subscription;
 	std::optional<Proxy> proxy;

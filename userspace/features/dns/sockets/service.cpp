@@ -106,8 +106,8 @@ private:
 
 Service::Loop::Loop(Dependencies deps, Trust trust)
     : deps_(std::move(deps)), trust_(std::move(trust)),
-      proxy_({deps_.settings, deps_.grants, *this, deps_.events}), faults_(deps_.settings.upstreams.size()),
-      thread_([this] {
+      proxy_({deps_.settings, deps_.grants, *this, deps_.events, deps_.on_refreshed}),
+      faults_(deps_.settings.upstreams.size()), thread_([this] {
 	      pthread_setname_np(pthread_self(), "nw-dns");
 	      const auto work = asio::make_work_guard(io_);
 	      io_.run();

@@ -25,6 +25,8 @@ public:
 		std::vector<Fd> inherited = {};
 		// Receives the current listeners after a change.
 		std::function<void(const std::vector<int> &)> on_listeners = {};
+		// Runs on the service's thread.
+		RefreshListener on_refreshed = [](const Question &, const Answer *) {};
 	};
 	// Fails with invalid_argument when settings.upstream_ca cannot be read.
 	[[nodiscard]] static Result<std::unique_ptr<Service>> start(Dependencies deps);
