@@ -31,7 +31,7 @@ PACKET_TESTS = {
                 "topology_second_router"],
     "names": [*(f"names_{name}" for name in ("bypass", "decisions", "hosts", "lifetime")), "sets_lists", "sets_policy",
               *(f"service_{name}" for name in ("admission", "any_resolver", "external_address", "guards", "http", "interception",
-                                               "lifecycle", "recovery", "tls_rules", "unrelated_rules"))],
+                                               "lifecycle", "prefetch", "recovery", "tls_rules", "unrelated_rules"))],
 }
 
 TIDY = Stage("tidy", command("scripts/tidy"), 1)

@@ -7,6 +7,7 @@
 #include "base/timestamps.h"
 #include "policy/hosts/syntax/entry.h"
 #include "policy/hosts/syntax/url.h"
+#include "policy/dns/any_resolver.h"
 #include "policy/dns/connection.h"
 #include "policy/model/verdicts.h"
 #include "controller/sets/named/set_matches.h"
@@ -167,6 +168,24 @@ Result<std::optional<model::HttpCall>> take_call(boost::json::object &request)
 	return call;
 }
 
+// A client with another resolver creates no grant. Unless it shows the name, its address alone decides.
+void explain_without_query(NodeMonitor &node, const model::Packet &packet, bool is_resolved,
+			   boost::json::object &answer)
+{
+	const auto by_address = is_resolved ? node.explain(packet) : fail(ErrorKind::not_found, "no address");
+	const bool is_open = by_address && model::allows(by_address->explanation.verdict);
+	if (answer["allowed"] == true && by_address && !is_open) {
+		answer["allowed"] = false;
+		answer["why"] =
+			"no lookup of this node has opened the address, and only TLS and HTTP show a name";
+		answer["hint"] = "with any_resolver, other protocols need an exact name in hosts; for TLS or "
+				 "HTTP on this port, explain a URL";
+	} else if (answer["policy_allows"] == false && (is_open || !is_resolved)) {
+		answer["hint"] = "if the client uses another resolver and shows no name, the address "
+				 "decides: explain that address";
+	}
+}
+
 // Resolves the name as the client would, and evaluates the packet to its first address.
 Result<std::string> explain_by_name(NodeMonitor &node, const NameLookup *dns, model::Packet packet,
 				    const std::string &name, const model::HttpCall *call,
@@ -208,6 +227,8 @@ Result<std::string> explain_by_name(NodeMonitor &node, const NameLookup *dns, mo
 		answer["why"] = dns->is_on() ? "the client gets no address for this name"
 					     : "this node has no DNS proxy: dns.upstreams is not set";
 	}
+	if (!call && !names::is_web_traffic(packet) && names::has_any_resolver(rules, packet.source))
+		explain_without_query(node, packet, is_resolved, answer);
 	add_inspection(answer, prediction);
 	add_sets(answer, sets, *named, packet, name);
 	answer["dns"] = {{"response", probe->response},

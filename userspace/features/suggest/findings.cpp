@@ -3,6 +3,7 @@
 
 #include "base/address.h"
 #include "base/text.h"
+#include "policy/dns/any_resolver.h"
 #include "policy/hosts/syntax/entry.h"
 #include "policy/inspection/http.h"
 #include "telemetry/findings/finding.h"
@@ -73,6 +74,7 @@ public:
 									       : verdict_of(query).group,
 					 query.hostname);
 		});
+		for_each(false, std::bind_front(&Learner::note_server_name, this));
 		for_each(false, std::bind_front(&Learner::add_packet, this));
 		for_each(true, [&](const Finding &finding, Connection &query) {
 			const names::NameVerdict verdict = verdict_of(query);
@@ -104,21 +106,58 @@ private:
 				connection.count;
 	}
 
+	[[nodiscard]] bool takes_any_resolver(model::GroupNumber group) const
+	{
+		const std::size_t index = model::index_of_group(group);
+		return index < current_.policy.source_groups.size() &&
+		       current_.policy.source_groups[index].takes_any_resolver;
+	}
+
+	void note_server_name(const Finding &finding, const Connection &connection)
+	{
+		if (finding.sni && finding.audited && is_hostname(*finding.sni))
+			server_names_[{finding.source_group, connection.packet.destination}].insert(
+				*finding.sni);
+	}
+
+	// SSH shows no name. If the group's TLS and HTTP use one name at that address, it is probably the
+	// same.
+	void guess_name(const Finding &finding, Connection &connection)
+	{
+		const auto seen = server_names_.find({finding.source_group, connection.packet.destination});
+		if (seen != server_names_.end() && seen->second.size() == 1)
+			connection.hostname = *seen->second.begin();
+		if (!current_.allows(connection))
+			plan_.notes.insert(
+				connection.hostname.empty()
+					? "Only TLS and HTTP show a name, so other protocols get address "
+					  "rules. With "
+					  "any_resolver, you can replace such an address by its exact name "
+					  "in hosts."
+					: text("The name in the rule for ", connection.description(),
+					       " comes from TLS or HTTP connections to the same address."));
+	}
+
 	void add_packet(const Finding &finding, Connection &connection)
 	{
 		if (options_.includes_denied && finding.source_group == "default" &&
 		    finding.sample_src_ips.size() == observe::source_sample_count)
 			plan_.notes.insert("A finding lists only some of its clients, so other groups may "
 					   "need the same rules.");
+		const bool is_web = names::is_web_traffic(connection.packet);
+		if (finding.type != "tls_deny" && connection.hostname.empty() && !is_web &&
+		    takes_any_resolver(verdict_of(connection).group))
+			guess_name(finding, connection);
 		const bool has_name = is_hostname(connection.hostname);
 		if (!finding.reason.empty() && finding.reason != "policy")
 			return skip(finding, connection, "no rule denied it: " + finding.reason);
 		if (finding.type == "tls_deny" && !has_name)
 			return skip(finding, connection, "the TLS server name is unreadable");
 		// A rule for a name that only another group resolved would not open the address for this
-		// group.
+		// group. With any_resolver the node resolves it, except for a web connection without a name.
 		const names::NameVerdict verdict = verdict_of(connection);
 		const bool was_resolved = !verdict.denies ||
+					  (takes_any_resolver(verdict.group) && (finding.sni || !is_web)) ||
 					  queried_.contains({verdict.group, connection.hostname}) ||
 					  queried_.contains({every_group, connection.hostname});
 		if (finding.type == "tls_deny" && !was_resolved)
@@ -229,6 +268,7 @@ private:
 	const Evaluator &current_;
 	const Options &options_;
 	std::set<std::pair<model::GroupNumber, std::string>> queried_, connected_;
+	std::map<std::pair<std::string, Address>, std::set<std::string>> server_names_; // by group and server
 	std::vector<Connection> connections_;
 	std::size_t searched_count_ = 0;
 	Plan plan_;

@@ -92,6 +92,20 @@ struct Outcome {
 
 } // namespace
 
+TEST_CASE("a group with any_resolver learns server names, and uses them for SSH to the same address")
+{
+	observe::Finding hello = packet("", 443);
+	hello.type = "tls_deny";
+	hello.fqdn.reset();
+	hello.sni = "git.example.com";
+	const Findings findings{hello, packet("", 22), packet("", 5432, "192.0.2.2")};
+	const Outcome outcome(apps("audit") + "    any_resolver: true\n", findings);
+	REQUIRE(outcome.plan.rules.size() == 2);
+	CHECK(outcome.plan.rules[0].id == "git.example.com-tcp-22-443");
+	CHECK(outcome.plan.rules[1].id == "192.0.2.2-tcp-5432");
+	CHECK(Outcome(apps("audit"), findings).mentions("did not resolve this TLS server name"));
+}
+
 TEST_CASE("no rule is proposed in a disabled group")
 {
 	const Outcome outcome("source_groups:\n"

@@ -2,6 +2,7 @@
 #include "features/suggest/wildcards.h"
 
 #include "base/text.h"
+#include "policy/dns/any_resolver.h"
 #include "policy/hosts/hosts.h"
 #include "policy/hosts/syntax/entry.h"
 
@@ -37,12 +38,23 @@ bool precedes_deny_rule(const model::Policy &policy, const Place &place)
 	       });
 }
 
+// The node cannot resolve a wildcard ahead of time.
+bool needs_exact_names(const Evaluator &current, const NewRule &rule)
+{
+	return std::ranges::any_of(rule.connections, [&](const Connection &each) {
+		return !names::is_web_traffic(each.packet) &&
+		       names::has_any_resolver(current.name_rules, each.packet.source);
+	});
+}
+
 } // namespace
 
 void offer_wildcards(const Evaluator &current, const Options &options, Plan &plan)
 {
 	const std::set<std::string_view> excluded = domains_of_threats(plan);
 	for (NewRule &rule : plan.rules) {
+		if (needs_exact_names(current, rule))
+			continue;
 		std::map<std::string, std::size_t> siblings;
 		for (const std::string &name : rule.destinations)
 			siblings[std::string(hosts::parent_of(name))]++;

@@ -6,6 +6,7 @@
 #include "base/saved_text.h"
 #include "base/text.h"
 #include "controller/sets/named/named_sets.h"
+#include "policy/dns/any_resolver.h"
 #include "policy/hosts/syntax/entry.h"
 #include "policy/model/verdicts.h"
 #include "telemetry/findings/finding.h"
@@ -277,7 +278,8 @@ void drop_foreign_name(const ProposalDependencies &deps, const suggest::Evaluato
 		return;
 	const names::NameVerdict name =
 		current.name_rules.evaluate(connection.packet.source, connection.hostname);
-	if (name.is_allowed || name.is_by_name)
+	if (name.is_allowed || name.is_by_name ||
+	    names::has_any_resolver(current.name_rules, connection.packet.source))
 		return;
 	if (const auto now = deps.status.monitor().explain(connection.packet);
 	    now && model::allows(now->explanation.verdict))
