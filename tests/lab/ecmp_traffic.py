@@ -31,12 +31,20 @@ def visit(site: ActiveGateways, address: str) -> str:
         return type(error).__name__
 
 
+def slow_members(site: ActiveGateways) -> list[float]:
+    """Returns for each running node the number of members for which its DNS answers do not wait."""
+    return [node.metric('dns_grant_members{state="slow"}') for node in site.nodes if node.is_running()]
+
+
 def look_up_and_visit(site: ActiveGateways, count: int, failures_max: int = 10) -> collections.Counter[str]:
     """Resolves new names, and connects at once. The router chooses the node of each query and of each connection."""
     results: collections.Counter[str] = collections.Counter()
     publics = {node.public for node in site.nodes}
     while results.total() < count and sum(number for result, number in results.items() if result not in publics) < failures_max:
-        results[visit(site, site.resolve(fresh_name()))] += 1
+        result = visit(site, site.resolve(fresh_name()))
+        if result not in publics:
+            result += f" at lookup {results.total() + 1}, slow members: {slow_members(site)}"
+        results[result] += 1
     return results
 
 
