@@ -26,7 +26,7 @@ class Cases:
         for action in ("deny", "reject"):
             self.site.apply(policy(action))
             results = look_up_and_visit(self.site, LOOKUP_COUNT)
-            measured(f"{self.mode}, {action}: {dict(results)}; timeouts: {[node.metric('dns_grant_wait_timeouts_total') for node in self.site.nodes]}")
+            measured(f"{self.mode}, {action}: {dict(results)}; timeouts: {[node.metric('dns_grant_unconfirmed_total') for node in self.site.nodes]}")
             self.assertEqual(set(results), {node.public for node in self.site.nodes}, results)
             self.assertGreater(min(results.values()), LOOKUP_COUNT // 5)
 

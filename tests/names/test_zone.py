@@ -54,12 +54,14 @@ class Zone(ClusterTest):
         for number in range(40):
             self.assertTrue(reaches(self.nodes[1 + number % 2].client, self.look_up(), patience_s=FIRST_SYN_S))
         self.assertEqual(metric(asked, "dns_grant_waits_total"), waits + 40)
-        self.assertEqual(metric(asked, "dns_grant_wait_timeouts_total"), 0)
+        self.assertEqual(metric(asked, "dns_grant_unconfirmed_total"), 0)
 
+        waited_s = metric(asked, "dns_grant_wait_seconds_total")
         os.kill(failing.daemon.pid, signal.SIGSTOP)
         addresses = [self.look_up() for _ in range(20)]
         self.assertTrue(reaches(other.client, addresses[-1], patience_s=FIRST_SYN_S))
-        self.assertEqual(metric(asked, "dns_grant_wait_timeouts_total"), 1)
+        self.assertEqual(metric(asked, "dns_grant_unconfirmed_total"), 20)
+        self.assertLess(metric(asked, "dns_grant_wait_seconds_total") - waited_s, 3 * WAIT_MS / 1000, "only the first answer waits long")
         self.assertRegex(asked.check("dns_allowlist")[1], "do not wait .*: fw3")
 
         failing.daemon.kill()

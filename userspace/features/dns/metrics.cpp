@@ -84,7 +84,7 @@ void add_zone_metrics(MetricsPage &page, const names::WaitCounts &waits, const Z
 	page.counter("dns_grant_waits_total", waits.waited, "Answers that waited for the other gateways.");
 	page.family("dns_grant_wait_seconds_total", MetricType::counter, "Time that these answers waited.");
 	page.add(waits.time_sum_s);
-	page.counter("dns_grant_wait_timeouts_total", waits.unconfirmed,
+	page.counter("dns_grant_unconfirmed_total", waits.unconfirmed,
 		     "Answers that left although a gateway had not confirmed their grants.");
 	page.family("dns_grant_members", MetricType::gauge,
 		    "Other members of the zone, by whether answers wait.");

@@ -49,9 +49,13 @@ void GrantDelivery::on_confirmed(MemberId id, Serial serial, Instant now)
 	if (now - member.sent_at <= options_.answer_timeout / 10) {
 		member.state = State::awaited;
 		member.late_count = 0;
-	} else if (member.state == State::declined ||
-		   (member.state == State::awaited && ++member.late_count >= late_limit_count)) {
+	} else if (member.state == State::declined) {
 		mark_slow(member, now);
+	} else if (member.state == State::awaited) {
+		if (member.late_count++ == 0)
+			member.late_since = member.sent_at;
+		if (member.late_count >= late_limit_count && now - member.late_since >= late_limit)
+			mark_slow(member, now);
 	}
 	advance(now);
 }
@@ -79,7 +83,7 @@ void GrantDelivery::tick(Instant now)
 	std::vector<MemberId> probed;
 	for (auto &[id, member] : members_) {
 		if (member.holds_batch() && now >= due_of(member)) {
-			has_timed_out_ = true;
+			lacks_member_ = true;
 			mark_slow(member, now);
 		}
 		if (now < due_of(member))
@@ -117,10 +121,11 @@ void GrantDelivery::advance(Instant now)
 {
 	while (std::ranges::none_of(members_, [](const auto &each) { return each.second.holds_batch(); })) {
 		if (std::exchange(is_in_transit_, false))
-			options_.on_delivered(next_ticket_ - 1, !std::exchange(has_timed_out_, false));
+			options_.on_delivered(next_ticket_ - 1, !lacks_member_);
 		if (next_batch_.empty())
 			return;
 		is_in_transit_ = true;
+		lacks_member_ = !members(State::slow).empty();
 		next_ticket_++;
 		send(members(State::awaited), std::exchange(next_batch_, {}), now);
 	}

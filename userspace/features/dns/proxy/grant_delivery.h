@@ -4,8 +4,9 @@
 // One batch is in transit at a time, and the next one collects the grants that arrive meanwhile.
 //
 // 1. A new member is *awaited*: it gets each batch, and the batch ends when all awaited members confirm it.
-// 2. A member that misses the timeout, or confirms three batches in a row late, is *slow*. It gets only empty
-//    batches as probes. It is awaited again when it confirms a probe in time.
+// 2. A member that misses the timeout, is *slow*. So is one that confirms at least three batches in a row
+//    late, for two seconds; a shorter delay is usually a busy moment. It gets only empty batches as probes,
+//    and is awaited again when it confirms one in time.
 // 3. A member that becomes slow again within a minute waits longer each time for its first probe.
 // 4. A member that forwards nothing, or does not accept the grants, has *declined*. It gets only probes too.
 #pragma once
@@ -23,6 +24,7 @@ public:
 
 	static constexpr std::size_t batch_limit_bytes = 512 << 10;
 	static constexpr unsigned late_limit_count = 3;
+	static constexpr Duration late_limit = std::chrono::seconds(2);
 	static constexpr Duration first_probe_pause = std::chrono::milliseconds(100),
 				  last_probe_pause = std::chrono::seconds(2),
 				  first_backoff = std::chrono::seconds(1),
@@ -56,7 +58,7 @@ private:
 		std::uint32_t generation = 0;
 		State state = State::awaited;
 		Serial open_serial = 0; // of the message that it has not confirmed; 0: none
-		Instant sent_at, probe_due, slow_until;
+		Instant sent_at, late_since, probe_due, slow_until;
 		Duration probe_pause{}, backoff{};
 		unsigned late_count = 0;
 
@@ -76,7 +78,7 @@ private:
 	std::string next_batch_;
 	Ticket next_ticket_ = 1;
 	Serial last_serial_ = 0;
-	bool is_in_transit_ = false, has_timed_out_ = false; // of the batch before next_ticket_
+	bool is_in_transit_ = false, lacks_member_ = false; // of the batch before next_ticket_
 };
 
 } // namespace neuwerk::names

@@ -85,6 +85,7 @@ TEST_CASE("a dead member delays one batch, and is awaited again when it answers 
 	CHECK(!node.ended.begin()->second.second);
 	CHECK(node.delivery.members(State::slow) == Ids{2});
 	CHECK(node.deliver(1s) == 0s);
+	CHECK(!node.ended.rbegin()->second.second);
 	node.sent.clear();
 	node.wait(60s);
 	CHECK(node.sent.size() <= 31);
@@ -92,13 +93,23 @@ TEST_CASE("a dead member delays one batch, and is awaited again when it answers 
 	CHECK(node.sent.back().grants.empty());
 	node.confirm(2);
 	CHECK(node.deliver(5ms) == 5ms);
+	CHECK(node.ended.rbegin()->second.second);
 }
 
-TEST_CASE("a member that always confirms late delays three batches")
+TEST_CASE("a member on a busy machine stays awaited while some of its confirmations are quick")
+{
+	Sender node;
+	for (int batch = 1; batch <= 200; batch++) {
+		const Duration delay = batch % 20 == 0 ? 1ms : 60ms;
+		CHECK(node.deliver(delay) == delay);
+	}
+}
+
+TEST_CASE("a member that always confirms late delays the batches of two seconds")
 {
 	Sender node;
 	for (int batch = 0; batch < 100; batch++)
-		CHECK(node.deliver(60ms) == (batch < 3 ? 60ms : 0ms));
+		CHECK(node.deliver(60ms) == (batch < 34 ? 60ms : 0ms));
 	node.wait(node.delivery.deadline() - node.now + 60ms);
 	node.confirm(2);
 	CHECK(node.delivery.members(State::slow) == Ids{2});

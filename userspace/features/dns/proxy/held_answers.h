@@ -15,11 +15,12 @@ using Ticket = std::uint64_t;
 // Takes grants to the other gateways of the zone. No function blocks.
 class Zone {
 public:
-	// `is_confirmed` is false if a gateway did not answer in time.
+	// `is_confirmed` is false if a gateway did not answer in time, or is too slow to be asked.
 	using OnDelivered = std::function<void(Ticket, bool is_confirmed)>;
 
 	virtual ~Zone() = default;
-	[[nodiscard]] virtual bool has_gateways() const = 0; // for which an answer must wait
+	[[nodiscard]] virtual bool has_gateways() const = 0; // that need the grants, including slow ones
+	// Returns 0 if the answer must leave without a confirmation.
 	[[nodiscard]] virtual Ticket deliver(std::span<const Grant> grants) = 0;
 	// `on_delivered` may run on any thread. It does not run after the next call of this function.
 	virtual void set_listener(OnDelivered on_delivered) = 0;
