@@ -113,7 +113,8 @@ class Packages(unittest.TestCase):
             return self.site.client.run("env", "-i", "curl", "-q", "-s", "-m", 30, *options, f"http://{FAR}/").stdout
         eventually(lambda: "200 OK" in fetch("--head"), "a request through the proxy", 120)
         self.assertNotIn("Hello", fetch())
-        self.assertEqual(self.vm.run("stat -c %U /proc/$(pidof neuwerk-proxy)").strip(), "neuwerk-proxy")
+        users = self.vm.run("for pid in $(pidof neuwerk-proxy); do stat -c %U /proc/$pid; done")  # the proxy and its socket helper
+        self.assertEqual(set(users.split()), {"neuwerk-proxy"})
         self.vm.run(f"echo {shlex.quote(before)} | neuwerkctl policy apply --yes -")
 
     def check_log_shipper(self) -> None:

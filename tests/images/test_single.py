@@ -8,7 +8,6 @@ import unittest
 from pathlib import Path
 
 import built
-from hostname_rule import MANUAL_REQUEST
 from image_vm import EXAMPLES, PATIENCE_S, TWO_CARDS, VIRTIO_BIOS, VIRTIO_UEFI, Hardware, ImageVm, Seed
 from lab.appliance import ROOT, eventually, main, measured, shell
 from lab.guest_site import ALLOWED, DENIED, Site, scratch
@@ -87,13 +86,15 @@ class Single(unittest.TestCase):
         for folder in ("/usr", "/boot"):
             self.assertIn(b"Read-only file system", vm.attempt(f"touch {folder}/x").stderr)
         self.check_sandbox(vm)
-        self.assertIn("failover", vm.run(MANUAL_REQUEST))
 
         vm.cut_power()
         vm.switch_on()
         self.site.plug_in()
         measured(f"ready again {vm.await_console(r'Neuwerk .*: ready'):.0f} s after a power cut")
         self.site.check_policy()
+
+    def test_the_image_carries_the_manual(self) -> None:
+        self.assertIn("failover", built.read_from_image("/usr/share/neuwerk/manual/index.html", self.folder / "index.html").read_text())
 
     def check_sandbox(self, vm: ImageVm) -> None:
         held = vm.run(f"grep ^CapEff: /proc/{DAEMON}/status")

@@ -1353,7 +1353,7 @@ export interface NamedPolicyGroup {
 	 */
 	threat_action?: ("alert" | "deny") | null;
 	/**
-	 * With true, hosts also allows TLS and HTTP of clients that resolve names elsewhere.
+	 * With true, hosts also applies to clients that resolve names elsewhere.
 	 */
 	any_resolver?: boolean | null;
 	/**
@@ -2309,7 +2309,7 @@ export interface PolicyGroup {
 	 */
 	threat_action?: ("alert" | "deny") | null;
 	/**
-	 * With true, hosts also allows TLS and HTTP of clients that resolve names elsewhere.
+	 * With true, hosts also applies to clients that resolve names elsewhere.
 	 */
 	any_resolver?: boolean | null;
 	/**
