@@ -46,7 +46,7 @@ def compress(content: bytes) -> bytes:
     with tempfile.NamedTemporaryFile() as file:
         file.write(content)
         file.flush()
-        return subprocess.run(["zopfli", "-c", "--i3", file.name], stdout=subprocess.PIPE, check=True).stdout
+        return subprocess.run(["zopfli", "-c", "--i1", file.name], stdout=subprocess.PIPE, check=True).stdout
 
 
 def string_view(content: bytes) -> str:

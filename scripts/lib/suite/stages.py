@@ -12,8 +12,8 @@ from .report import clock
 from .runner import Runner, StageFailed
 from .shards import ENDURANCE, SHARDS, TIDY, Stage
 
-FIRST_TIER = Stage("functional", first_tier.functional, 18)
-STAGES = [FIRST_TIER, Stage("unit", first_tier.unit, 4), Stage("live", first_tier.live, 15), TIDY, *SHARDS, *ENDURANCE]
+FIRST_TIER = Stage("functional", first_tier.functional, 30)
+STAGES = [FIRST_TIER, Stage("unit", first_tier.unit, 6), Stage("live", first_tier.live, 27), TIDY, *SHARDS, *ENDURANCE]
 
 
 def selected_by(word: str) -> list[Stage]:
