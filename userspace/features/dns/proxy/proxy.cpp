@@ -79,15 +79,16 @@ private:
 };
 
 Proxy::Core::Core(Dependencies given)
-    : deps(given), forwarder({deps.settings, deps.wire, std::bind_front(&Core::filter_for, this),
-			      [this](Forwarder::Outcome outcome) {
-				      optional_lookups.note(outcome, deps.wire.now());
-				      if (auto complete = chaser_.complete(std::move(outcome)))
-					      conclude(std::move(*complete));
-			      },
-			      [this](Mismatch kind, const Forwarder::Waiter *waiter) {
-				      counts_of(waiter).mismatches.at(static_cast<std::size_t>(kind))++;
-			      }}),
+    : deps(std::move(given)),
+      forwarder({deps.settings, deps.wire, std::bind_front(&Core::filter_for, this),
+		 [this](Forwarder::Outcome outcome) {
+			 optional_lookups.note(outcome, deps.wire.now());
+			 if (auto complete = chaser_.complete(std::move(outcome)))
+				 conclude(std::move(*complete));
+		 },
+		 [this](Mismatch kind, const Forwarder::Waiter *waiter) {
+			 counts_of(waiter).mismatches.at(static_cast<std::size_t>(kind))++;
+		 }}),
       cache_(std::size_t{deps.settings.cache_mib} << 20, deps.settings.serve_stale_s),
       rate_(deps.settings.client_queries_per_second, deps.wire.random())
 {
@@ -519,7 +520,7 @@ Counts Proxy::Core::counts() const
 	return now;
 }
 
-Proxy::Proxy(Dependencies deps) : core_(std::make_unique<Core>(deps)) {}
+Proxy::Proxy(Dependencies deps) : core_(std::make_unique<Core>(std::move(deps))) {}
 Proxy::~Proxy() = default;
 
 bool Proxy::receive(const Client &client, std::string_view message)
