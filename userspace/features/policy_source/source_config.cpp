@@ -51,7 +51,7 @@ Result<std::string> read_secret(Files &files, std::string_view key, const std::s
 	if (!content)
 		return refuse(text(key, ": ", content.error().what));
 	std::string converted;
-	const std::string line(trimmed(utf8_of(*content, converted).value_or("")));
+	std::string line(trimmed(utf8_of(*content, converted).value_or("")));
 	if (line.empty() || line.size() > secret_limit_bytes || printable(line) != line)
 		return refuse(text(key, ": ", path, " must contain one line of text"));
 	return line;
@@ -81,7 +81,7 @@ Result<std::string> read_ca(Files &files, const std::string &path)
 	if (!content)
 		return refuse("policy.url_ca_file: " + content.error().what);
 	std::string converted;
-	const std::string pem(utf8_of(*content, converted).value_or(""));
+	std::string pem(utf8_of(*content, converted).value_or(""));
 	if (pem.find("-----BEGIN CERTIFICATE-----") == std::string::npos)
 		return refuse(text("policy.url_ca_file: ", path, " contains no PEM certificate"));
 	return pem;
