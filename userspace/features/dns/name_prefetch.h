@@ -9,6 +9,7 @@
 namespace neuwerk::daemon {
 
 class NamedSets;
+struct Context;
 
 // Safe from every thread.
 class NamePrefetch {
