@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "controller/host/netlink.h"
+#include "controller/host/upgrade_time.h"
 #include "dataplane/nic/nic.h"
 
 #include <fcntl.h>
@@ -128,13 +129,8 @@ void repair_settings(HostBefore &before, const DataplaneConfig &config)
 // The file outlives `neuwerkd uninstall`, so a later start is not taken for an upgrade.
 std::int64_t routing_upgrade_time_s(Files &files, const Config &config, std::int64_t now_s)
 {
-	const std::string path = config.paths.state + "/routing-upgrade";
-	if (const auto stored = files.read(path))
-		return static_cast<std::int64_t>(
-			parse_number(stored->substr(0, stored->find('\n')), UINT32_MAX).value_or(0));
-	const std::int64_t time_s = has_served(config) ? now_s : 0;
-	(void)write_note(files, path, text(time_s, '\n'));
-	return time_s;
+	return upgrade_time_s(files, config.paths.state + "/routing-upgrade", now_s,
+			      [&] { return has_served(config); });
 }
 
 void remember_nic_setting(HostBefore &before, const dataplane::NicSetting &old)

@@ -1,11 +1,10 @@
 // Connects the Prefetcher to the policy, the feeds, the DNS proxy and the node's status.
 #include "features/dns/name_prefetch.h"
 
-#include "base/address.h"
-#include "base/files.h"
 #include "base/text.h"
 #include "controller/component/context.h"
 #include "controller/component/metrics_page.h"
+#include "controller/host/upgrade_time.h"
 #include "controller/sets/named/named_sets.h"
 
 #include <algorithm>
@@ -18,16 +17,11 @@ constexpr std::size_t named_rule_limit_count = 100; // in one list
 constexpr std::int64_t upgrade_warning_s = std::int64_t{7} * 86'400;
 constexpr std::chrono::seconds tolerated_delay{60};
 
-// The first start stores the time in <state>/prefetch-upgrade. If that fails, the next start warns again.
 std::int64_t prefetch_upgrade_time_s(const Context &context)
 {
-	const std::string &state = context.config.paths.state, path = state + "/prefetch-upgrade";
-	if (const auto stored = context.files.read(path))
-		return static_cast<std::int64_t>(
-			parse_number(stored->substr(0, stored->find('\n')), UINT32_MAX).value_or(0));
-	const std::int64_t time_s = context.files.read(state + "/grants") ? context.now_ms() / 1000 : 0;
-	(void)write_whole(context.files, path, text(time_s, '\n'));
-	return time_s;
+	const std::string &state = context.config.paths.state;
+	return upgrade_time_s(context.files, state + "/prefetch-upgrade", context.now_ms() / 1000,
+			      [&] { return context.files.read(state + "/grants").has_value(); });
 }
 
 using EntryVisitor = std::function<bool(std::string_view)>;
