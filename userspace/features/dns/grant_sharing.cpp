@@ -55,9 +55,9 @@ void GrantSharing::receive(names::Grants &grants, std::int64_t lead_s)
 	const std::int64_t now_s = grants.now_s();
 	std::vector<names::Grant> received;
 	for (const std::string &batch : take_verified())
-		for (std::string_view rest = batch; const auto grant = names::decode(rest);)
-			if (grant->until_s - lead_s > now_s)
-				received.push_back(grant->shifted(-lead_s));
+		for (names::Grant &grant : names::decode_all(batch, -lead_s))
+			if (grant.until_s > now_s)
+				received.push_back(std::move(grant));
 	if (!received.empty())
 		grants.adopt(std::move(received), policy_timeout);
 }
