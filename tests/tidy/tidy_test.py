@@ -223,8 +223,8 @@ class Tidy(unittest.TestCase):
         self.write("declared.json", json.dumps({"keys": [key], "policy": {"$schema": "draft", "description": "The name"}}))
         self.write("build/dev/bin/nw_declarations", f"#!/bin/sh\ncat {self.tree}/build/built.json\n")
         (self.tree / "build/dev/bin/nw_declarations").chmod(0o755)
-        self.write("scripts/lib/build.sh", "# Stands in for the compiler.\nnw_build() { cp declared.json build/built.json; }\n")
-        self.write("scripts/lib/lint.py", '"""Stands in for the linters."""\ndef findings(*_):\n    return []\n')
+        self.write("scripts/lib/build.sh", "# Replaces the compiler.\nnw_build() { cp declared.json build/built.json; }\n")
+        self.write("scripts/lib/lint.py", '"""Replaces the linters."""\ndef findings(*_):\n    return []\n')
         self.write("docs/reference/config.md", "<!-- keys: log. -->\n\n")
         for name in ("config", "policy"):
             self.write(f"docs/reference/{name}.schema.json", "{}")

@@ -75,7 +75,7 @@ TEST_CASE("a request is signed for the region of the instance, with an encoded k
 	CHECK(cloud.calls[0].second.signing->region == "eu-west-1");
 }
 
-TEST_CASE("credentials are renewed before they expire, also if the wall clock stands still")
+TEST_CASE("credentials are renewed before they expire, also if the wall clock does not advance")
 {
 	FakeCloud cloud;
 	CHECK(cloud.get() == "first");
