@@ -209,14 +209,25 @@ source_groups: [{sources: {cidrs: [10.0.0.0/24, "2001:db8::/48"]}}, {sources: {s
             group = {"id": "new", "sources": {"cidrs": cidrs}}
             self.assertEqual(parsed(self.edited(text, "place", ["source_groups"], group))["source_groups"].index(group), rank, cidrs)
 
-    def test_a_new_deny_precedes_what_passes_but_in_audit_mode_it_bypasses_no_enforced_deny(self):
+    def test_a_new_deny_precedes_what_passes_and_no_new_rule_bypasses_an_enforced_deny(self):
         port = {"match": {"dst_ports": [1]}}
         kinds = {"A": {"action": "allow", **port}, "D": {"action": "deny", **port}, "d": {"action": "deny", "mode": "audit", **port},
-                 "*": {"action": "deny", "match": {}}}
-        for rules, kind, rank in (("DAD", "D", 1), ("dA", "D", 0), ("ADA", "d", 2), ("A*", "A", 1), ("*", "D", 0), ("DA", "*", 2), ("DA", "A", 2)):
+                 "o": {"action": "deny", "mode": "audit", "allow_in_audit": True, **port},
+                 "*": {"action": "deny", "match": {}}, "?": {"action": "deny", "mode": "audit", "match": {}}}
+        for rules, kind, rank in (("DAD", "D", 1), ("dA", "D", 1), ("ADA", "o", 2), ("A*", "A", 1), ("*", "D", 0), ("DA", "*", 2),
+                                  ("DA", "A", 2), ("ADA", "d", 0), ("?D", "A", 2), ("oA", "D", 0)):
             text = json.dumps({"source_groups": [{"mode": "enforce", "rules": [{"id": f"r{index}", **kinds[each]} for index, each in enumerate(rules)]}]})
             rule = {"id": "new", **kinds[kind]}
             self.assertEqual(at(parsed(self.edited(text, "place", RULES, rule)), RULES).index(rule), rank, (rules, kind))
+
+    def test_an_edit_keeps_the_keys_of_a_converted_rule(self):
+        rule = {"id": "a", "action": "deny", "mode": "audit", "allow_in_audit": True, "match_dns_binding": "loose", "x-converted": True,
+                "match": {"tls": {"mode": "intercept", "http": {"request": {"headers": {"require_absent": ["cookie"]}}}}}}
+        text = json.dumps({"source_groups": [{"rules": [rule]}]})
+        for typed, changed in (({"id": "b"}, {"id": "b"}), ({"allow_without_sni": "on"}, {"allow_without_sni": True})):
+            self.assertEqual(at(parsed(self.edited(text, "edit", [*RULES, 0], "RULE", typed)), RULES), [rule | changed])
+        del rule["allow_in_audit"]
+        self.assertEqual(at(parsed(self.edited(text, "edit", [*RULES, 0], "RULE", {"allow_in_audit": ""})), RULES), [rule])
 
     def test_a_draft_marks_only_the_rows_that_were_touched(self):
         a, b, c, d = ({"id": name, "description": name} for name in "abcd")

@@ -1,4 +1,4 @@
-"""Fixes groups, port forwards and the DNS order with the buttons of their warnings, and checks each with real packets."""
+"""Fixes groups, port forwards, converted rules and denials with the console's buttons, and checks each with real packets."""
 import contextlib
 import unittest
 
@@ -14,6 +14,7 @@ WEB = Visit(CLIENT, "www.example.com", 443)
 CAMERA = WEB._replace(client="10.0.0.70")
 FORWARD = ("203.0.113.1", 80)
 POLICY = f"""default_policy: deny
+dns_order: first_group
 sets: [{{id: partners, entries: [192.0.2.0/24]}}]
 source_groups:
   - {{id: office, priority: 1, mode: enforce, sources: {{cidrs: [10.0.0.0/24]}}, default_action: allow}}
@@ -21,6 +22,17 @@ source_groups:
   - {{id: <b>cameras</b>, priority: 5, mode: enforce, sources: {{cidrs: [10.0.0.64/28]}}, default_action: deny}}
 inbound:
   - {{id: shop, from: [any], from_sets: [partners], proto: tcp, ports: [80], forward_to: "{CLIENT}:8080"}}
+"""
+OFFICE = """default_policy: deny
+source_groups:
+  - id: office
+    mode: enforce
+    sources: {cidrs: [10.0.0.0/24]}
+    rules:
+"""
+CONVERTED = OFFICE + f"""      - {{id: watch, action: deny, mode: audit, match: {{dst_ips: [{SERVER}]}}, allow_in_audit: true, x-converted: true}}
+      - {{id: web, action: allow, match: {{hosts: [.example.com]}}, allow_private_answers: true, x-converted: true}}
+      - {{id: bank, action: allow, enabled: false, match: {{tls: {{sni: [bank.example]}}}}, x-converted: true}}
 """
 
 
@@ -31,7 +43,8 @@ class Fixes(unittest.TestCase):
         appliance.start()
         open_world(appliance)
         appliance.client.run("ip", "address", "add", f"{CAMERA.client}/24", "dev", "eth0", check=True)
-        self.enterContext(contextlib.closing(Upstream(appliance.internet))).add(WEB.destination, ttl_s=300)
+        self.upstream = self.enterContext(contextlib.closing(Upstream(appliance.internet)))
+        self.upstream.add(WEB.destination, FAR, ttl_s=300)
         for host, port in ((appliance.internet, 443), (appliance.client, 8080)):
             self.addCleanup(TcpServer(host, port, echo).close)
         self.browser = self.enterContext(Browser(appliance))
@@ -56,7 +69,7 @@ class Fixes(unittest.TestCase):
         self.appliance.apply(POLICY)
         self.assertTrue(self.is_forwarded())
         self.assertFalse(passes(self.appliance, WEB, 0.3))
-        browser.go(f"/explain?from={CLIENT}&to={WEB.destination}", "the DNS proxy refuses the name", "dns_order: packet")
+        browser.go(f"/explain?from={CLIENT}&to={WEB.destination}", "the DNS proxy refuses the name", "dns_order: first_group")
         self.assertNotIn("default_action", browser.text())
         browser.click("The DNS proxy")
         browser.see("Group '<b>cameras</b>' never decides", "Set 'partners' does not restrict rule 'shop'")
@@ -65,7 +78,7 @@ class Fixes(unittest.TestCase):
         browser.click("Remove 'any'")
         browser.see_no("does not restrict")
         browser.click("Review changes")
-        self.assertNotIn("dns_order", self.apply())
+        self.assertIn("dns_order: first_group", self.apply())
         self.assertFalse(self.is_forwarded())
 
         browser.click("Resolve names in the order of the rules")
@@ -119,8 +132,61 @@ source_groups:
             browser.click("Save to draft")
             browser.see_no("Save to draft")
             browser.click("Review changes")
-            self.assertEqual(yaml.safe_load(self.apply())["dns_order"], "packet")
+            self.assertNotIn("dns_order", self.apply())
             eventually(lambda: passes(self.appliance, WEB, 1), "the office browses", TIMEOUT_S)
+
+    def test_a_converted_opening_is_closed_or_kept(self):
+        browser = self.browser
+        self.appliance.apply(CONVERTED)
+        self.assertTrue(self.appliance.explain(SERVER, port=22)["allowed"])
+        browser.load("/")
+        browser.see("converted from an earlier release", "'office/watch' allows the traffic", "'office/web' opens private addresses")
+        browser.inspect("overview-converted")
+        browser.click("Review them")
+        browser.see("Allows in audit", "'office/bank' is disabled")
+        browser.inspect("policy-converted")
+        browser.click("Close the opening")
+        browser.see_no("'office/watch' allows")
+        browser.click("Keep it")
+        browser.see_no("'office/web' opens")
+        browser.click("Delete rule bank")
+        browser.see_no("'office/bank'")
+        browser.click("Review changes")
+        watch, web = yaml.safe_load(self.apply())["source_groups"][0]["rules"]
+        self.assertEqual((watch["allow_in_audit"], web["allow_private_answers"], "x-converted" in web), (False, True, False))
+        self.assertFalse(self.appliance.explain(SERVER, port=22)["allowed"])
+        browser.go("/", "Last change", "checks")
+        self.assertNotIn("converted", browser.text())
+
+    def propose_for(self, row, explanation):
+        self.browser.go("/activity/history?verdict=denied")
+        self.browser.open_row(*row)
+        self.browser.see(explanation)
+        self.browser.click("Propose a rule")
+        self.browser.see("Roll back unless confirmed")
+        self.browser.inspect("narrowest-rule")
+        rules = yaml.safe_load(self.apply())["source_groups"][0]["rules"]
+        return next(rule["match"] for rule in rules if rule["id"] != "web")
+
+    def is_recorded(self, detail):
+        return any(record["detail"] == detail for record in self.appliance.ctl("history", "--verdict", "denied"))
+
+    def test_a_client_without_a_server_name_gets_a_rule_for_the_address(self):
+        self.appliance.apply(OFFICE + "      - {id: web, action: allow, match: {hosts: [.example.com]}}\n")
+        self.assertTrue(passes(self.appliance, WEB, 3))
+        self.appliance.client.run("curl", "--silent", "--noproxy", "*", "--max-time", "2", f"https://{FAR}/")
+        eventually(lambda: self.is_recorded("no_server_name"), "the history has the denial", TIMEOUT_S)
+        match = self.propose_for((FAR, "tcp/443"), "The client sent no TLS server name")
+        self.assertIn(FAR, str(match))
+        self.assertNotIn("hosts", match)
+
+    def test_a_private_address_gets_a_rule_for_the_exact_name(self):
+        private = WEB._replace(destination="db.example.com")
+        self.upstream.add(private.destination, "172.16.0.9", ttl_s=300)
+        self.appliance.apply(OFFICE + "      - {id: web, action: allow, match: {hosts: [.example.com]}}\n")
+        self.assertFalse(passes(self.appliance, private, 0.3))
+        eventually(lambda: self.is_recorded("private_address"), "the history has the denial", TIMEOUT_S)
+        self.assertEqual(self.propose_for((private.destination, "tcp/443"), "opens no private address")["hosts"], [private.destination])
 
 
 if __name__ == "__main__":

@@ -9,7 +9,7 @@ from browser import TIMEOUT_S, Browser
 from lab.appliance import ROOT, Appliance, eventually, main
 from lab.dns_proxy import Upstream, open_world
 from lab.hosts import CLIENT, FAR, SERVER, TcpServer, echo
-from lab.office import POLICY, Visit, passes
+from lab.office import POLICY, Visit, passes, publish
 
 EXAMPLE = yaml.safe_load(re.search("`office.yaml`:\n\n```yaml\n(.*?)```", (ROOT / "docs/policy/examples.md").read_text(), re.S)[1])
 WEB, NEWS, PASTE = (Visit(CLIENT, name, 443) for name in ("www.example.com", "news.example.com", "www.paste.example.net"))
@@ -38,8 +38,7 @@ class Forms(unittest.TestCase):
         open_world(appliance)
         appliance.client.run("ip", "address", "add", f"{PRINTER.client}/24", "dev", "eth0", check=True)
         upstream = self.upstream = self.enterContext(contextlib.closing(Upstream(appliance.internet)))
-        for visit in (WEB, NEWS, PASTE, MAIL):
-            upstream.add(visit.destination, ttl_s=300)
+        publish(appliance, upstream, [visit.destination for visit in (WEB, NEWS, PASTE, MAIL)])
         for host, port in ((appliance.internet, 443), (appliance.internet, 993), (appliance.client, 8080)):
             self.addCleanup(TcpServer(host, port, echo).close)
         self.browser = self.enterContext(Browser(appliance))

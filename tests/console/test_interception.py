@@ -58,7 +58,8 @@ class Interception(ServiceTest):
         policy = document(
             tls_rule("pinned", ports=[1443], sni=[NAME], trust_anchors_pem=[self.root.path.read_text()], tls13_uninspectable="probe"),
             intercept("docs", request={"methods": ["GET"], "path": {"prefix": ["/docs/"]}}))
-        policy["source_groups"][0]["rules"][1]["match"]["hosts"] = [NAME, OTHER_NAME]
+        for rule in policy["source_groups"][0]["rules"]:
+            rule["match"]["hosts"] = [NAME, OTHER_NAME]
         self.api("PUT", "/api/v1/policy", policy)
         for name in (NAME, OTHER_NAME):
             self.resolve(name)

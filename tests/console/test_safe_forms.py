@@ -14,7 +14,6 @@ MARKUP = "<u>x</u>"
 PUBLIC = "203.0.113.1"
 DENIED_WITHIN_S = 0.4
 CLOSED = """default_policy: deny
-dns_order: packet
 source_groups:
   - id: office
     mode: enforce
@@ -175,7 +174,7 @@ class SafeForms(ServiceTest):
     def test_a_review_of_an_invalid_text_leads_to_its_line_and_the_editor_shows_updated_tests(self):
         browser = self.browser
         self.begin(TESTED)
-        browser.go("/policy/editor?line=9", "Valid")
+        browser.go("/policy/editor?line=8", "Valid")
         browser.press(Keys.END, Keys.LEFT, ", enabled: no-such-value")
         browser.go("/policy")
         browser.click("Review changes")

@@ -33,6 +33,13 @@ VISITS = [
     Visit("10.0.0.200", "api.example.com", 443, 2)]
 
 
+def publish(appliance: Appliance, upstream: Upstream, hostnames: list[str]) -> None:
+    """Gives each name a public address, because a wildcard or a feed opens no private one."""
+    for number, hostname in enumerate(hostnames, 1):
+        address = upstream.add(hostname, f"198.18.0.{number}", ttl_s=300)
+        appliance.internet.run("ip", "route", "add", "local", address, "dev", "lo", check=True)
+
+
 def passes(appliance: Appliance, visit: Visit, timeout_s: float = CONNECT_TIMEOUT_S) -> bool:
     """Resolves the destination, connects and exchanges data."""
     with contextlib.suppress(OSError):
@@ -70,8 +77,7 @@ def office(name: str, flow_entries: int = 65536) -> Iterator[Appliance]:
         for client in {visit.client for visit in VISITS} - {CLIENT, NEIGHBOUR}:
             appliance.client.run("ip", "address", "add", f"{client}/24", "dev", "eth0", check=True)
         upstream = servers.enter_context(contextlib.closing(Upstream(appliance.internet)))
-        for hostname in sorted({visit.destination for visit in VISITS} - {FAR}):
-            upstream.add(hostname, ttl_s=300)
+        publish(appliance, upstream, sorted({visit.destination for visit in VISITS} - {FAR}))
         for port in {visit.port for visit in VISITS}:
             servers.callback(TcpServer(appliance.internet, port, echo).close)
         appliance.ctl("policy", "apply", POLICY, "--message", "Restrict the build machines and web servers")

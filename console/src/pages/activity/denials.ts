@@ -7,7 +7,7 @@ import { COLUMNS } from "./columns";
 import { type Condition, filterRows, requiredValue } from "./filter";
 import { historyRow } from "./history_rows";
 import { nameFields } from "./hostname";
-import type { Row, View } from "./row";
+import { NO_SERVER_NAME, type Row, type View } from "./row";
 
 /** The policy alone decides about these types, so an explanation can tell whether the traffic passes now. */
 const POLICY_TYPES = ["dns_deny", "l4_deny", "icmp_deny"];
@@ -29,7 +29,8 @@ function nameSourceOf({ hostname, sni, fqdn_resolved_by = [], sample_src_ips }: 
 
 function rowOf(finding: AuditFinding): Row {
 	const { finding_type: type, source_group: group, dst_ip, dst_port, proto, icmp_type, icmp_code } = finding;
-	const hostname = finding.hostname ?? finding.sni ?? finding.fqdn ?? "";
+	// An inferred name would look like the one that was denied.
+	const hostname = finding.reason === NO_SERVER_NAME ? "" : (finding.hostname ?? finding.sni ?? finding.fqdn ?? "");
 	const [, method, path] = finding.detail?.match(/^([A-Z-]+) (\/\S*): /) ?? [];
 	return {
 		key: JSON.stringify([

@@ -3,7 +3,7 @@ import type { Query } from "../../lib/api";
 import type { HistoryRecord } from "../../lib/api_types";
 import { type Condition, isNetwork } from "./filter";
 import { nameFields } from "./hostname";
-import type { Row } from "./row";
+import { NO_SERVER_NAME, type Row } from "./row";
 
 export type HistoryRow = Row & { record: HistoryRecord };
 
@@ -32,6 +32,8 @@ export function historyRow(record: HistoryRecord): HistoryRow {
 		timeS: record.time_ms / 1000,
 		amount: record.count,
 		detail: kind === "connection" ? detail.replaceAll("_", " ") : detail,
+		reason: detail === NO_SERVER_NAME ? detail : undefined,
+		isPrivateAddress: detail === "private_address",
 		request: method && path ? { method, path } : undefined,
 	};
 }

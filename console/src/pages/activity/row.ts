@@ -37,10 +37,15 @@ export interface Row {
 	detail: string;
 	/** Why the service plane refused the traffic. */
 	reason?: string;
+	/** A wildcard or a feed covers the hostname, but does not open its address. */
+	isPrivateAddress?: boolean;
 	/** Samples such as "GET /a". */
 	requests?: string[];
 	request?: { method: string; path: string };
 }
+
+/** The reason of a TLS connection that no hostname rule matches, because it shows no name. */
+export const NO_SERVER_NAME = "no_server_name";
 
 export interface View {
 	path: string;

@@ -9,11 +9,12 @@ import { Properties, Time } from "../../ui/layout";
 import { Notice } from "../../ui/states";
 import { BlockButton } from "../blocks";
 import { Explanation } from "../explain/explanation";
+import { ProposedRule } from "../explain/proposed_rule";
 import { BlockHostButton } from "../policy/block_host";
 import { RuleLink } from "../policy/rule_link";
 import { serviceOf } from "./columns";
 import { NameOrigin } from "./hostname";
-import { connectionOf, type Row } from "./row";
+import { connectionOf, NO_SERVER_NAME, type Row } from "./row";
 
 interface Props {
 	row: Row;
@@ -41,6 +42,32 @@ const InboundPanel = ({ row, onClose }: Props) => (
 
 export const RowPanel = (props: Props) =>
 	props.row.isInbound ? <InboundPanel {...props} /> : <OutboundPanel {...props} />;
+
+/** An explanation of the address would show only the first packet, which the hostname rule allows. */
+function NamelessHello({ row, client, onClose }: Props & { client: string }) {
+	const [isProposing, setProposing] = useState(false);
+	return (
+		<>
+			<Notice tone="info">
+				The client sent no TLS server name, so the hostname rule <RuleLink {...row} /> does not match. Let the client
+				connect by name, or allow the address, which opens every site there. To admit such clients at all addresses of
+				the rule, set <code>allow_without_sni</code> on it.
+			</Notice>
+			{isProposing ? (
+				<ProposedRule connection={connectionOf(row, client)} onApplied={onClose} />
+			) : (
+				client &&
+				mayWritePolicy() && (
+					<div>
+						<button type="button" class="primary" onClick={() => setProposing(true)}>
+							Propose a rule
+						</button>
+					</div>
+				)
+			)}
+		</>
+	);
+}
 
 function OutboundPanel({ row, onClose }: Props) {
 	const [client, setClient] = useState(row.clients[0] ?? "");
@@ -72,7 +99,15 @@ function OutboundPanel({ row, onClose }: Props) {
 					A query names no port, so this assumes tcp/443. <a href={explainPage}>Choose another port</a>
 				</p>
 			)}
-			{row.reason && row.reason !== "policy" ? (
+			{row.isPrivateAddress && (
+				<Notice tone="info">
+					A wildcard or a feed covers this name, but opens no private address. Allow the exact name. To open private
+					addresses for all names of the rule, set <code>allow_private_answers</code> on it.
+				</Notice>
+			)}
+			{row.reason === NO_SERVER_NAME ? (
+				<NamelessHello row={row} client={client} onClose={onClose} />
+			) : row.reason && row.reason !== "policy" ? (
 				<Notice tone="info">
 					No rule denied this traffic. See the state of <a href="/interception">TLS interception</a>.
 				</Notice>

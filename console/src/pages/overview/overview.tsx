@@ -17,7 +17,7 @@ import { TrafficChart } from "./chart";
 import { DrainButton, DrainSummary } from "./drain";
 import { FirstSteps } from "./first_steps";
 import { RANGES_S, type Range, REFRESH_MS, useHistory } from "./history";
-import { Readiness } from "./readiness";
+import { ConvertedOpenings, Readiness } from "./readiness";
 
 const RANKING_ROWS = 5;
 const RANGE_NAMES: Record<Range, string> = { "15m": "15 min", "1h": "1 hour", "24h": "24 hours" };
@@ -160,6 +160,7 @@ export function Overview() {
 			}
 		>
 			<FirstSteps node={node} />
+			<ConvertedOpenings status={status.data} />
 			<div class="grid">
 				<div class="card">
 					<Readiness status={status} />

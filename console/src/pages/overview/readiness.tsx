@@ -1,8 +1,8 @@
-// Says whether this node is ready, or which checks fail and why.
+// Says whether this node is ready, or which checks fail and why, and which openings an upgrade has kept.
 import type { NodeStatus } from "../../lib/api_types";
-import { identifierAsWords } from "../../lib/format";
+import { capitalised, identifierAsWords } from "../../lib/format";
 import type { Resource } from "../../lib/resource";
-import { Headline, Loaded } from "../../ui/states";
+import { Headline, Loaded, Notice } from "../../ui/states";
 
 function Checks({ ready, checks }: NodeStatus) {
 	const failing = checks.filter((check) => !check.ok);
@@ -22,6 +22,21 @@ function Checks({ ready, checks }: NodeStatus) {
 				</p>
 			))}
 		</Headline>
+	);
+}
+
+export function ConvertedOpenings({ status }: { status?: NodeStatus }) {
+	const detail = status?.checks.find(({ name }) => name === "policy_converted")?.detail;
+	if (!detail) return null;
+	return (
+		<Notice tone="warn">
+			Some rules were converted from an earlier release. <a href="/policy">Review them</a>.
+			{detail.split("; ").map((opening) => (
+				<p key={opening} class="small">
+					{capitalised(opening)}
+				</p>
+			))}
+		</Notice>
 	);
 }
 

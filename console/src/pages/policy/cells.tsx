@@ -1,4 +1,5 @@
 // Renders the selectors and the action of a rule.
+import type { Mapping } from "../../document/values";
 import { nowMs } from "../../lib/api";
 import { capitalised, exact } from "../../lib/format";
 import { Badge, Time } from "../../ui/layout";
@@ -48,6 +49,26 @@ export function Selectors({ of, kind = RULE }: { of: unknown; kind?: Kind }) {
 		</div>
 	);
 }
+
+const PERMISSIONS = {
+	allow_in_audit: "Allows in audit",
+	allow_without_sni: "Also without SNI",
+	allow_private_answers: "Private addresses",
+};
+
+/** Marks the keys with which a rule opens more than its selectors say. */
+export const Permissions = ({ of }: { of: Mapping }) => (
+	<>
+		{Object.entries(PERMISSIONS).map(
+			([key, label]) =>
+				of[key] === true && (
+					<p key={key}>
+						<Badge tone="warn">{label}</Badge>
+					</p>
+				),
+		)}
+	</>
+);
 
 export const Action = ({
 	action,

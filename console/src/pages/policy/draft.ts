@@ -31,10 +31,7 @@ export async function loadSource(signal: AbortSignal, revision?: number) {
 		await response.body?.cancel();
 		response = await request(`${path}?format=yaml`, { signal });
 	}
-	let text = await response.text();
-	// Revision 0 is no stored policy, but the start of the first one.
-	if (!revision && response.headers.get("x-neuwerk-revision") === "0")
-		text = text.replace(/^source_groups:/m, "dns_order: packet\n$&");
+	const text = await response.text();
 	return {
 		text: isGenerated ? withoutUnsetKeys(revision ? documentIn(text) : text) : text,
 		isGenerated,

@@ -8,7 +8,6 @@ import { useStore } from "../../../lib/store";
 import { lint } from "../apply";
 import { asBase, draft, loadDocumentModule, loadSource } from "../draft";
 import { listAt } from "./edits";
-import { withOrderIfNew } from "./fix_edits";
 
 export const TABLE_RULES_MAX = 2000;
 
@@ -70,7 +69,7 @@ export function useEditedPolicy(current: Current): EditedPolicy | Error {
 			draft.set(text === from.base ? null : { text, revision: from.revision, base: from.base });
 		};
 		const checkAndSave = async (next: Mapping) => {
-			const text = current.yaml.patch(before, withOrderIfNew(readPolicy(current, before), next));
+			const text = current.yaml.patch(before, next);
 			const error = await errorOf(text);
 			if (error && !(await errorOf(before))) throw new Error(error.message.replace(PLACE_IN_TEXT, ""));
 			keep(text);

@@ -74,6 +74,9 @@ export const RULE: Kind = {
 		{ key: "match.icmp_types", label: "ICMP types", type: "list", placeholder: "8 is ping", isRare: true },
 		{ key: "mode", label: "Mode", options: { "": "As the group", ...MODES }, isRare: true },
 		EXPIRY,
+		{ key: "allow_in_audit", label: "An audited deny allows its traffic", type: "flag", isRare: true },
+		{ key: "allow_without_sni", label: "Allow TLS without a server name", type: "flag", isRare: true },
+		{ key: "allow_private_answers", label: "Wildcards and feeds open private addresses", type: "flag", isRare: true },
 		{ key: "match.internal", label: "Traffic between inside networks", type: "flag", isRare: true },
 		{ key: "match.asymmetric", label: "Requests may take another router", type: "flag", isRare: true },
 	],
@@ -82,6 +85,7 @@ export const RULE: Kind = {
 export const HTTP_FIELDS: FieldSpec[] = [
 	{ key: "match.tls.http.request.methods", label: "HTTP methods", type: "names", placeholder: "GET, HEAD" },
 	{ key: "match.tls.http.request.path.prefix", label: "Path prefixes", type: "names", placeholder: "/docs/" },
+	{ key: "match.tls.http.request.headers.require_absent", label: "Absent headers", type: "names", isRare: true },
 ];
 
 export const SET: Kind = {

@@ -1,9 +1,10 @@
-// Applies the edits with which the appliance fixes a warning, and gives a new policy its DNS order.
+// Applies the edits with which the appliance fixes a warning.
 import type { Mapping } from "../../../document/values";
 import type { PolicyEdit } from "../../../lib/api_types";
 import { inOrder, listAt, moved, type Path, removed, withValue } from "./edits";
 
-const pathOf = (text = ""): Path => (text.match(/\w+/g) ?? []).map((key) => (/^\d/.test(key) ? Number(key) : key));
+export const pathOf = (text = ""): Path =>
+	(text.match(/[\w-]+/g) ?? []).map((key) => (/^\d/.test(key) ? Number(key) : key));
 
 function withEdit(policy: Mapping, edit: PolicyEdit): Mapping {
 	const path = pathOf(edit.path);
@@ -17,10 +18,3 @@ function withEdit(policy: Mapping, edit: PolicyEdit): Mapping {
 }
 
 export const withEdits = (policy: Mapping, edits: PolicyEdit[]) => edits.reduce(withEdit, policy);
-
-const deniesEverything = (policy: Mapping) =>
-	!listAt(policy, ["source_groups"]).length && /^(deny|reject)$/i.test(String(policy.default_policy));
-
-/** A policy that denies everything resolves no name in either order. The edit that ends this starts a new policy. */
-export const withOrderIfNew = (before: Mapping, next: Mapping): Mapping =>
-	deniesEverything(before) && !deniesEverything(next) && !next.dns_order ? { ...next, dns_order: "packet" } : next;

@@ -1,4 +1,5 @@
-// Shows above the table the warnings that have a fix. A fix changes the draft.
+// Shows above the table the warnings that have a fix, and those about converted rules. A fix changes the draft.
+import type { Mapping } from "../../../document/values";
 import { plural } from "../../../lib/format";
 import { useLoad } from "../../../lib/resource";
 import { mayWritePolicy } from "../../../lib/session";
@@ -7,14 +8,20 @@ import { lint } from "../apply";
 import { draft } from "../draft";
 import { Problems } from "../problems";
 import type { Current } from "./edited_policy";
+import { valueAt } from "./edits";
+import { pathOf } from "./fix_edits";
 
 const SHOWN_MAX = 5;
 
-export function FixableWarnings({ current: { source } }: { current: Current }) {
+/** No single edit closes an opening in the `match` of a converted rule, so its warning has no fix. */
+const isConvertedMatch = (policy: Mapping, path: string) =>
+	path.endsWith("].match") && valueAt(policy, [...pathOf(path).slice(0, -1), "x-converted"]) !== undefined;
+
+export function FixableWarnings({ current: { source }, policy }: { current: Current; policy: Mapping }) {
 	const from = useStore(draft) ?? { ...source, base: source.text };
 	const text = String(from.text);
 	const { data } = useLoad(mayWritePolicy() ? text : null, (signal) => lint(text, signal));
-	const problems = data?.diagnostics.filter(({ fixes }) => fixes) ?? [];
+	const problems = data?.diagnostics.filter(({ fixes, path }) => fixes || isConvertedMatch(policy, path ?? "")) ?? [];
 	return (
 		<>
 			<Problems

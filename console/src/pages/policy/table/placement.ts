@@ -1,9 +1,9 @@
 // Chooses the place of a new group, rule or port forward.
 //
 // 1. A group precedes the first group whose clients it singles out.
-// 2. A deny precedes the first rule that lets traffic pass. In audit mode it follows the enforced denies, because it
-//    would let their traffic pass.
-// 3. Anything else comes last, but before a rule that matches everything.
+// 2. A deny precedes the first rule that lets traffic pass. If audit mode lets its own traffic pass, it follows the
+//    other denies, because it would override them.
+// 3. Anything else comes last, but before a rule that decides everything.
 // 4. If the appliance objects to a group or an allow at that place, it moves up until the objection ends.
 import type { Mapping } from "../../../document/values";
 import type { PolicyDiagnostic } from "../../../lib/api_types";
@@ -14,6 +14,7 @@ type Validate = (policy: Mapping) => Promise<PolicyDiagnostic[]>;
 
 const isEnabled = (item: Item) => item.enabled !== false;
 const denies = (item: Item) => /^(deny|reject)$/i.test(item.action ?? "");
+const isAudit = (mode: unknown) => /^audit$/i.test(String(mode));
 const matchesEverything = (item: Item) => "match" in item && !Object.keys(item.match ?? {}).length;
 
 function firstRank(items: Item[], isWanted: (item: Item, rank: number) => boolean) {
@@ -23,14 +24,22 @@ function firstRank(items: Item[], isWanted: (item: Item, rank: number) => boolea
 
 const orderedAt = (policy: Mapping, list: Path) => inOrder(listAt(policy, list)).map(({ item }) => item);
 
-function enforcedDenyTest(policy: Mapping, list: Path) {
+/** In an enforcing group, a deny in audit mode only reports, unless it has `allow_in_audit`. */
+function ruleTests(policy: Mapping, list: Path) {
 	const groupMode = list.length > 1 && valueAt(policy, [...list.slice(0, -1), "mode"]);
-	return (item: Item) => denies(item) && !/^audit$/i.test(String(item.mode ?? groupMode));
+	const isAudited = (item: Item) => denies(item) && isAudit(item.mode ?? groupMode);
+	const onlyReports = (item: Item) => isAudited(item) && !isAudit(groupMode) && item.allow_in_audit !== true;
+	return {
+		opensNothing: (item: Item) => denies(item) && (!isAudited(item) || onlyReports(item)),
+		decidesEverything: (item: Item) => matchesEverything(item) && !onlyReports(item),
+	};
 }
 
 /** Returns the rank after the denies at the top. A rule there opens nothing that they block. */
-export const rankAfterDenies = (policy: Mapping, list: Path) =>
-	firstRank(orderedAt(policy, list), (item) => !denies(item) || matchesEverything(item));
+export function rankAfterDenies(policy: Mapping, list: Path) {
+	const { decidesEverything } = ruleTests(policy, list);
+	return firstRank(orderedAt(policy, list), (item) => !denies(item) || decidesEverything(item));
+}
 
 /** Applies the first three steps. */
 function usualRank(policy: Mapping, list: Path, item: Item) {
@@ -39,15 +48,15 @@ function usualRank(policy: Mapping, list: Path, item: Item) {
 		const clients = clientsOf(policy, item);
 		return firstRank(items, (other) => isNarrower(clients, clientsOf(policy, other)));
 	}
-	const end = firstRank(items, matchesEverything);
+	const { opensNothing, decidesEverything } = ruleTests(policy, list);
+	const end = firstRank(items, decidesEverything);
 	if (!denies(item) || matchesEverything(item)) return end;
-	const isEnforcedDeny = enforcedDenyTest(policy, list);
-	if (isEnforcedDeny(item))
+	if (opensNothing(item))
 		return Math.min(
 			end,
-			firstRank(items, (other) => !isEnforcedDeny(other)),
+			firstRank(items, (other) => !opensNothing(other)),
 		);
-	const start = items.slice(0, end).map(isEnforcedDeny).lastIndexOf(true) + 1;
+	const start = items.slice(0, end).map(opensNothing).lastIndexOf(true) + 1;
 	return Math.min(
 		end,
 		firstRank(items, (other, rank) => rank >= start && !denies(other)),

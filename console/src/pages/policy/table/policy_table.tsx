@@ -12,7 +12,7 @@ import { ActionButton } from "../../../ui/form";
 import { Badge, Card, Time } from "../../../ui/layout";
 import { Loaded, Notice } from "../../../ui/states";
 import { Table } from "../../../ui/table";
-import { Action, Selectors } from "../cells";
+import { Action, Permissions, Selectors } from "../cells";
 import { DraftBar } from "../draft_bar";
 import { useCurrentRevision } from "../status";
 import { compareLists, type Mark, nameOf } from "./draft_marks";
@@ -89,11 +89,14 @@ function Items({ group, uses, base, ...list }: ListProps & { group?: Item; uses:
 			</>
 		),
 		[list.kind === TEST ? "Expects" : group ? "Action" : "State"]: ({ item }: Ranked) => (
-			<Action
-				{...item}
-				action={item.action ?? (group ? "allow" : (item.expect as string))}
-				mode={item.mode ?? group?.mode}
-			/>
+			<>
+				<Action
+					{...item}
+					action={item.action ?? (group ? "allow" : (item.expect as string))}
+					mode={item.mode ?? group?.mode}
+				/>
+				<Permissions of={item} />
+			</>
 		),
 		[list.kind === SET ? "Content" : "Match"]: ({ item }: Ranked) => (
 			<Selectors of={detailsOf(item)} kind={list.kind} />
@@ -229,7 +232,7 @@ function Document({ current, onReset }: { current: Current; onReset(): void }) {
 	return (
 		<>
 			<DraftBar onReset={onReset}>{!(edited instanceof Error) && <Shortcuts edited={edited} />}</DraftBar>
-			{!(edited instanceof Error) && <FixableWarnings current={current} />}
+			{!(edited instanceof Error) && <FixableWarnings current={current} policy={edited.policy} />}
 			<ReplacedPresets key={current.source.revision} />
 			{edited instanceof Error ? (
 				<Notice tone="warn">
