@@ -45,14 +45,13 @@ demo_clean() {
 demo_policy() {
 	cat <<-YAML
 		default_policy: deny
-		dns_order: packet
 		source_groups:
 		  - id: clients
 		    mode: enforce
 		    sources: {cidrs: [10.0.0.0/24]}
 		    default_action: deny
 		    rules:
-		      - {id: web, action: allow, match: {dst_cidrs: [198.51.100.0/24], proto: tcp, dst_ports: [80]}}
+		      - {id: web, action: allow, match: {dst_cidrs: [198.51.100.0/24], proto: tcp, dst_ports: [80, 8000]}}
 		      - {id: speed-test, action: ${1:-allow}, match: {proto: tcp, dst_ports: [5201, 5202]}}
 		      - {id: ping, action: allow, match: {dst_ips: [198.51.100.10], proto: icmp, icmp_types: [8], icmp_codes: [0]}}
 		      - {id: old-service, mode: audit, action: deny, match: {proto: tcp, dst_ports: [8000]}}
@@ -131,8 +130,8 @@ demo_ping() {
 }
 
 demo_audit() {
-	say "5. Audit mode: rule old-service would deny port 8000, but only watches. The page arrives, and a finding is" \
-		"reported."
+	say "5. Audit mode: rule old-service would deny port 8000, but only reports. Rule web still allows the" \
+		"page. Where no rule allows that port, it stays closed."
 	neuwerkctl events >"$demo_directory/findings" 2>&1 &
 	local watcher=$! page tenth
 	sleep 0.5 # until it listens
@@ -145,6 +144,7 @@ demo_audit() {
 	grep old-service "$demo_directory/findings" | sed 's/^/      /' || true
 	expect "the page arrived all the same" test "$page" = "Hello from the internet."
 	expect "the finding names the rule" grep -q old-service "$demo_directory/findings"
+	expect "the audited rule opens no other server" fails answers_http http://$nw_server_address:8000/
 }
 
 # demo_count STAGE VERDICT: packets so far.

@@ -14,7 +14,7 @@ locals {
 
   common_config = {
     version = 1
-    policy  = { url = "s3://${aws_s3_bucket.this.id}/${local.policy_key}", dns_binding = "strict", internal_cidr = var.client_cidrs }
+    policy  = { url = "s3://${aws_s3_bucket.this.id}/${local.policy_key}", internal_cidr = var.client_cidrs }
     dns     = { upstreams = [cidrhost(data.aws_vpc.this.cidr_block, 2)] } # the resolver of the VPC
   }
 

@@ -173,7 +173,6 @@ class Guide(unittest.TestCase):
     def test_its_policy_is_accepted_without_a_warning(self) -> None:
         with Vpc("guide") as vpc:
             gateway = vpc.gateway("gate", "10.0.0.11", flow_lines=4096)
-            gateway.config["policy"]["dns_binding"] = "strict"
             gateway.start()
             verdict = gateway.ctl("policy", "validate", "-", input=self.guide.partition("```yaml\n")[2].partition("```")[0])
         self.assertEqual((verdict["warnings"], verdict["not_enforceable"]), ([], []))

@@ -9,8 +9,6 @@ version: 1
 policy:
   # The default action for a policy that does not set default_policy: deny or allow.
   default: deny
-  # A rule with dns_hostname matches only the addresses of its names, and queries follow the order of packets.
-  dns_binding: strict
   # The internal networks that this appliance protects. Default: the networks of the inside ports.
   # internal_cidr: [10.0.0.0/8]
   # neuwerkd loads this file at startup if no policy has been applied yet, and on reload (SIGHUP).

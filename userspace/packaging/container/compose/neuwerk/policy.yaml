@@ -1,5 +1,4 @@
 default_policy: deny
-dns_order: packet
 source_groups:
   - id: containers
     mode: enforce
