@@ -48,14 +48,14 @@ class Guides(unittest.TestCase):
         self.assertIn("docs/operate/logs.md", for_one_appliance())
         self.assertEqual(without_test(with_commands(), list(ROOT.glob("tests/*/test_*.py"))), [])
 
-    def test_every_example_policy_has_the_packet_order(self) -> None:
-        guides = [page for page in pages() if page.name != "dns-hostname.md"]
+    def test_no_example_policy_sets_an_order_or_a_binding(self) -> None:
+        guides = [page for page in pages() if page.parent.name != "migrate"]
         examples = [(page, block) for page in guides for block in page.read_text().split("```")[1::2]]
         examples += [(file, file.read_text()) for pattern in ("vm-images/examples/*/user-data", "userspace/packaging/**/policy.yaml")
                      for file in ROOT.glob(pattern)]
         policies = [(file, text) for file, text in examples if "source_groups:" in text]
         self.assertGreater(len(policies), 20)
-        self.assertEqual([file.name for file, text in policies if "dns_order: packet" not in text], [])
+        self.assertEqual([file.name for file, text in policies if "dns_order" in text or "dns_binding" in text], [])
 
     def test_a_guide_that_no_test_names_is_reported(self) -> None:
         guides = ["docs/cluster/new.md", "docs/install/aws.md", "docs/operate/logs.md"]

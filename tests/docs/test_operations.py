@@ -162,7 +162,7 @@ class Operations(unittest.TestCase):
         record = json.loads(self.run_command('curl -sS --fail-with-body --cacert ca.crt --oauth2-bearer "$(cat token)" -X PUT '
                                              "--json @request.json https://127.0.0.1:8443/api/v1/policies/by-name/site"))
         self.assertEqual(record["policy"], before)
-        self.assertEqual(policy["match_dns_binding"], "strict")
+        self.assertNotIn("match_dns_binding", policy)
 
     def scrape(self, awaited: str, address: str = "10.0.0.1") -> str:
         def attempt() -> str:
