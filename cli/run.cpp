@@ -102,7 +102,8 @@ private:
 					session_.warn(text(each.option(),
 							   " names the proxy, which opens every destination; "
 							   "run needs only the destinations behind it"));
-		return sandbox_.start({options_.openings(), std::move(proxy), words_.has("--report")});
+		return sandbox_.start({options_.openings(), std::move(proxy), words_.has("--report"),
+				       policy_.names.resolvers.search_domains});
 	}
 
 	// An edit can add the first HTTP rule, and the command reads its trust stores only once.

@@ -23,6 +23,13 @@ NW_STEP bool nw_takes_any_resolver(const struct nw_decision *decision)
 	return decision->grant_set && decision->flags & NW_DECISION_ANY_RESOLVER;
 }
 
+// Returns whether a decision belongs to a rule that only reports. No lookup ends at such a decision, so it
+// has the one combination that no other has. A reader that mistakes it for a verdict denies.
+NW_STEP bool nw_only_reports(const struct nw_decision *decision)
+{
+	return decision->verdict == NW_VERDICT_denied_by_rule && !(decision->flags & NW_DECISION_RAW_DENY);
+}
+
 // Returns whether a decision denies only because of a name. Another server name at the address may pass.
 NW_STEP bool nw_is_name_denial(const struct nw_decision *decision)
 {

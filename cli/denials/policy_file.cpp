@@ -159,9 +159,12 @@ bool PolicyFile::add_group(Json group)
 			rule.set("mode", group["mode"]);
 		if (rule["match_dns_binding"].is_null() && has_any(rule, {"dns_hostname"}))
 			rule.set("match_dns_binding", document["match_dns_binding"]);
-		if (allows(rule) || !matches_everything(rule))
+		const bool only_reports = !allows(rule) && rule["mode"].text() == "audit" &&
+					  group["mode"].text() != "audit" && !rule["allow_in_audit"].truth();
+		const bool is_last = matches_everything(rule) && !only_reports;
+		if (allows(rule) || !is_last)
 			rules.push_back(rule);
-		if (matches_everything(rule)) {
+		if (is_last) {
 			otherwise = default_of(rule["action"], rule["mode"]);
 			catch_all_rule = rule["id"].text();
 			decides_all = true;

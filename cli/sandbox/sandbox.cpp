@@ -3,6 +3,7 @@
 
 #include "base/address.h"
 #include "base/text.h"
+#include "policy/hosts/syntax/entry.h"
 #include "relay/addresses.h"
 #include "sandbox/confined_command.h"
 #include "sandbox/layout.h"
@@ -63,6 +64,20 @@ Json proxy_config(const std::optional<CompanyProxy> &company, bool has_ca_file)
 	return config;
 }
 
+// A wildcard may open private addresses in the machine's own domains.
+Json domains_config(const std::vector<std::string> &search_domains)
+{
+	constexpr std::size_t name_limit_count = 64; // of an entry of dns.domains
+	std::set<std::string> valid;
+	for (const std::string &domain : search_domains)
+		if (const auto name = hosts::parse_name(domain);
+		    name && !name->empty() && valid.size() < name_limit_count)
+			valid.insert(*name);
+	if (valid.empty())
+		return Json::Array();
+	return Json::Array{Json::object({{"names", Json::Array(valid.begin(), valid.end())}})};
+}
+
 } // namespace
 
 Sandbox::Sandbox(World &world, Caller caller)
@@ -83,11 +98,11 @@ Result<> Sandbox::write_config() const
 		"}\nlog: {level: warning}\npaths: {state: ", appliance_directory,
 		"/state, run: ", appliance_directory, "/run, bpffs: ", appliance_directory,
 		"/pins}\nsecrets: {directory: ", secrets_directory, "}\n",
-		"http: {bind: '127.0.0.1:1'}\nmetrics: {bind: '127.0.0.1:2'}\n",
-		"policy: {dns_binding: strict, internal_cidr: [", relay::networks, ", '", relay::networks6,
-		"']}\n",
+		"http: {bind: '127.0.0.1:1'}\nmetrics: {bind: '127.0.0.1:2'}\n", "policy: {internal_cidr: [",
+		relay::networks, ", '", relay::networks6, "']}\n",
 		"dns: {client_queries_per_second: 0, cache_mib: 0, upstreams: ", Json(resolvers).compact(),
-		"}\n", "proxy: ", proxy_config(settings_.proxy, !certificates.empty()).compact(), '\n',
+		", domains: ", domains_config(settings_.search_domains).compact(), "}\n",
+		"proxy: ", proxy_config(settings_.proxy, !certificates.empty()).compact(), '\n',
 		"dataplane:\n  snat: none\n  ipv6: ", kernel_has_ipv6() ? "true" : "false",
 		"\n  flow_lines: 16384\n  flow_lines_max: 1048576\n  policy_nodes: 16384\n  ports:\n",
 		"  - {interface: inside, side: inside, mode: generic}\n",

@@ -16,6 +16,7 @@ public:
 		relay::Openings openings;
 		std::optional<CompanyProxy> proxy;
 		bool keeps_history = false;
+		std::vector<std::string> search_domains = {};
 	};
 
 	Sandbox(World &world, Caller caller);

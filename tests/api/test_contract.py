@@ -10,7 +10,7 @@ V1 = "/api/v1"
 ODD = [None, True, 0, -1, 1.5, 256, 70000, 2**31, 2**32, 2**63, "", " ", "odd", "443", [], {}, ["odd"], [None], {"odd": 1}]
 # Constraints between keys appear only in descriptions, because client generators cannot handle them as schemas.
 BETWEEN_KEYS = ("E_SRC_EMPTY", "E_K8S_SELECTOR", "E_TLS_PROTO", "E_ICMP_PROTO", "E_ICMP_PORTS", "E_INTERCEPT_MIX",
-                "E_INTERCEPT_HTTP", "E_HTTP_MODE", "E_HTTP_EMPTY", "E_NAME_EMPTY", "E_KEY: not a policy", "E_TEST: tests[0]: dport",
+                "E_INTERCEPT_HTTP", "E_HTTP_MODE", "E_HTTP_EMPTY", "E_ANY_SERVER", "E_NAME_EMPTY", "E_KEY: not a policy", "E_TEST: tests[0]: dport",
                 "ttl and eternal are mutually exclusive", "exact threat silence requires indicator_type",
                 "hostname_regex threat silence cannot target ip", "ca_key_pem or ca_key_der_b64 is required",
                 "token role exceeds account role", "tests[0].proto: missing")
@@ -26,7 +26,7 @@ POLICY = {
                 "dst_cidrs": ["198.51.100.0/24"], "dst_ips": ["192.0.2.1"], "dns_hostname": "^a$", "proto": "tcp",
                 "src_ports": [1], "dst_ports": ["8000-8999"]}},
             {"id": "ping", "action": "deny", "match": {"proto": 1, "icmp_types": [8], "icmp_codes": [0]}},
-            {"id": "names", "action": "allow", "match": {"tls": {
+            {"id": "names", "action": "allow", "match": {"dst_cidrs": ["0.0.0.0/0"], "tls": {
                 "mode": "metadata", "sni": "a", "server_dn": "CN=a", "server_san": ["a"],
                 "server_cn": {"exact": ["a"], "regex": "b"}, "fingerprint_sha256": ["ab" * 32],
                 "tls13_uninspectable": "deny"}}},

@@ -86,6 +86,7 @@ DOCTORED_LATER = [
 # For each row of docs/reference/compatibility.md: the source that defines its format number, and the text before that number.
 FORMATS = {
     "in a policy revision": ("userspace/features/policy_source/version.cpp", 'request_format = "url/'),
+    "key `language`": ("userspace/policy/conversion.h", "language_version = "),
     "flow batches": ("userspace/dataplane/sharing/", "flow_batch_format = "), "`fallback`": ("userspace/cluster/distribution/confirm_timer.h", " format = "),
     "`pair-policy`": ("userspace/features/pair/policy_lead.cpp", 'format_prefix = "'),
     "`pair-priority-1`": ("userspace/features/pair/keepalived_config.cpp", "/pair-priority-"),

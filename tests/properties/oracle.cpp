@@ -191,7 +191,10 @@ std::optional<nw_decision> Oracle::judge_in(const Group &entry, const Packet &qu
 			has_names |= rule.match.dns_hostname.has_value();
 			const bool fits = is_bare ? rule.strict_dns_binding && !selects_packets(rule.match)
 						  : matches(rule.match, query);
-			if (fits && !rule.match.is_internal && applies(rule, query) &&
+			const bool only_reports = rule.action == model::Action::deny &&
+						  rule.mode == model::Mode::audit &&
+						  group.mode == model::Mode::enforce && !rule.allows.in_audit;
+			if (fits && !only_reports && !rule.match.is_internal && applies(rule, query) &&
 			    (!rule.strict_dns_binding || granted(number)))
 				return by(number, rule.action, rule.mode, NW_VERDICT_denied_by_rule);
 		}

@@ -94,7 +94,7 @@ TEST_CASE("the packet order alone lets a group that allows everything resolve na
 {
 	const std::string before = "default_policy: deny\nsource_groups: [{id: office, mode: enforce, "
 				   "sources: {cidrs: [10.0.0.0/24]}, default_action: allow}]\n";
-	CHECK(said(review_of(before, before + "dns_order: packet"))
+	CHECK(said(review_of(before + "dns_order: first_group", before))
 		      .starts_with("Clients of group office at 10.0.0.0/24 gain access to every hostname"));
 }
 

@@ -57,6 +57,7 @@ add_library(nw_appliance_simulator STATIC
 	${control}/policy_file_cache.cpp
 	${control}/policy_records.cpp
 	${control}/prepared_policy.cpp
+	${control}/interpretation.cpp
 	${control}/revision_writer.cpp
 	${control}/rule_editor.cpp
 	${control}/rule_obstacles.cpp

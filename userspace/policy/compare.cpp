@@ -153,7 +153,7 @@ Difference compare(const model::Policy &from, const model::Policy &to)
 	if (default_of(from) != default_of(to))
 		difference.fields.push_back({"", "default_policy", default_of(from), default_of(to)});
 	const auto order_of = [](const model::Policy &policy) {
-		return policy.asks_packet_order ? R"("packet")" : "";
+		return policy.asks_packet_order ? R"("packet")" : R"("first_group")";
 	};
 	if (from.asks_packet_order != to.asks_packet_order)
 		difference.fields.push_back({"", "dns_order", order_of(from), order_of(to)});

@@ -91,7 +91,7 @@ Result<CompiledPolicy::Tables> tables_of(const model::Policy &policy, const Surr
 		return fail(ErrorKind::resource_exhausted,
 			    text("the policy has ", policy.source_groups.size(), " groups: the limit is ",
 				 model::group_limit_count));
-	HostsImage hosts = hosts_image_of(policy);
+	HostsImage hosts = hosts_image_of(policy, surroundings.resolvers);
 	if (hosts && node_count_of(hosts) >= budget.nodes)
 		return fail(ErrorKind::resource_exhausted,
 			    text("the policy does not fit: its hosts and TLS rules need more than ",

@@ -44,7 +44,7 @@ private:
 
 // The TLS rules and the index of hosts, with their nw_hosts_trailer; null if the policy has neither.
 using HostsImage = std::shared_ptr<const std::string>;
-[[nodiscard]] HostsImage hosts_image_of(const model::Policy &policy);
+[[nodiscard]] HostsImage hosts_image_of(const model::Policy &policy, const Resolvers &resolvers);
 [[nodiscard]] bool has_tls_rules(const HostsImage &image);
 [[nodiscard]] std::uint32_t node_count_of(const HostsImage &image);
 
@@ -57,6 +57,7 @@ struct Gateway {
 	std::vector<nw_nat_range> nat_ranges;
 	bool has_tunnels = false, has_internal_rules = false;
 	std::vector<model::Decider> asymmetric = {}; // the rules that allow with match.asymmetric, ascending
+	std::vector<std::string> private_domains = {}; // of the resolvers
 };
 [[nodiscard]] Result<std::shared_ptr<const Gateway>>
 gateway_of(const model::Policy &policy, const Surroundings &surroundings, Budget budget);

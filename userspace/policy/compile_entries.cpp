@@ -6,7 +6,8 @@
 //   2. DNS to the proxy: passed_to_kernel
 //   3. a destination that is internal: the rules with match.internal, then dropped_east_west
 //   4. redirected DNS: passed_to_kernel; DNS to a target elsewhere passes; closed resolvers are dropped
-//   5. each group by priority: its rules by priority, its grants, then its default_action if it has one
+//   5. each group by priority: its rules by priority, its grants, then its default_action if it has one.
+//      The entry of a rule that only reports matches nothing, except in the audit-only pass.
 //   6. ESP and GRE, if any rule names one: dropped_protocol
 //   7. default_policy
 #include "policy/compile.h"
@@ -238,7 +239,7 @@ private:
 			if (const model::Rule &rule = group.rules[place];
 			    is_internal(rule) && !work_.is_spent() &&
 			    (rule.action == model::Action::allow || rule.mode == model::Mode::enforce))
-				add_rule(rule, source, index, static_cast<std::uint32_t>(place), 0);
+				add_rule(group, source, {index, static_cast<std::uint32_t>(place)}, 0);
 	}
 
 	// A group with any_resolver learns its names from audited connections, so the poller reads them.
@@ -282,7 +283,7 @@ private:
 		const auto add_numbered = [&](std::size_t rule) {
 			const model::Rule &each = group.rules[rule];
 			const std::size_t count = out_.entries.size();
-			add_rule(each, source, index, static_cast<std::uint32_t>(rule),
+			add_rule(group, source, {index, static_cast<std::uint32_t>(rule)},
 				 has_grant_set(each) ? ++set : 0);
 			if (group.takes_any_resolver && out_.entries.size() > count &&
 			    each.action == model::Action::allow && !each.match.hosts.empty())
@@ -321,7 +322,7 @@ private:
 			read_names_if_audited(out_.entries.back().decision);
 	}
 
-	// Follows the entry of the rule. A deny in audit mode allows what it matches, so an audited rule gets
+	// Follows the entry of the rule. An audited guard allows what it matches, so an audited rule gets
 	// guards only in a group that passes everything.
 	void add_guards(const model::Rule &rule, const model::SourceGroup &group, bool passes_everything)
 	{
@@ -368,9 +369,11 @@ private:
 			entry.decision.flags |= NW_DECISION_CHECKS_NAME;
 	}
 
-	void add_rule(const model::Rule &rule, std::uint32_t source, model::GroupNumber group,
-		      std::uint32_t index, std::uint16_t grant_set)
+	void add_rule(const model::SourceGroup &owner, std::uint32_t source, model::Decider decider,
+		      std::uint16_t grant_set)
 	{
+		const model::GroupNumber group = decider.group;
+		const model::Rule &rule = owner.rules[decider.rule];
 		Intervals services = services_of(rule.match);
 		if (has_tunnels_ && !decides_tunnels(rule))
 			services = intersection(services, not_tunnels_);
@@ -390,7 +393,11 @@ private:
 		Entry &entry =
 			add(source, destinations_.number_of_selector(destinations),
 			    services_.number_of(services), source_ports_.number_of_selector(source_ports),
-			    decide(rule.action, rule.mode, NW_VERDICT_denied_by_rule, {group, index}));
+			    decide(rule.action, rule.mode, NW_VERDICT_denied_by_rule, decider));
+		if (only_reports(owner, rule)) { // as nw_only_reports() expects it
+			entry.decision.verdict = NW_VERDICT_denied_by_rule;
+			entry.decision.flags = 0;
+		}
 		entry.address_set = rule.match.address_set;
 		entry.is_audited = rule.mode == model::Mode::audit;
 		if (denies_hosts(rule))

@@ -274,7 +274,9 @@ TEST_CASE("25: a rule may enforce inside an audit group, and audit inside an enf
 	CHECK(decision.verdict == NW_VERDICT_denied_by_rule);
 	CHECK(is_raw_deny(decision));
 	CHECK_FALSE(is_audit_deny(decision));
-	CHECK(Judge(one_group("  - {id: a, mode: audit, action: deny, match: {}}")).allows(tcp, 443));
+	CHECK_FALSE(Judge(one_group("  - {id: a, mode: audit, action: deny, match: {}}")).allows(tcp, 443));
+	CHECK(Judge(one_group("  - {id: a, mode: audit, allow_in_audit: true, action: deny, match: {}}"))
+		      .allows(tcp, 443));
 }
 
 TEST_CASE("26: the default_action of an audit group is audited, without a second-pass finding")
@@ -295,11 +297,14 @@ TEST_CASE("27: default_policy has no mode, so it is enforced behind an audit gro
 	CHECK(judge.ask("10.0.0.2", "198.51.100.10", tcp, 443).verdict == NW_VERDICT_denied_by_default);
 }
 
-TEST_CASE("28: an audited deny ends the evaluation before an enforced one")
+TEST_CASE("28: an audited deny ends the evaluation before an enforced one only with allow_in_audit")
 {
-	const Judge judge(one_group("  - {id: a, mode: audit, action: deny, match: {}}\n"
-				    "  - {id: b, action: deny, match: {}}"));
-	CHECK(judge.ask("10.0.0.2", "198.51.100.10", tcp, 443).verdict == NW_VERDICT_forwarded_in_xdp);
+	for (const bool allows : {false, true}) {
+		const Judge judge(
+			one_group(text("  - {id: a, mode: audit, allow_in_audit: ", allows ? "true" : "false",
+				       ", action: deny, match: {}}\n  - {id: b, action: deny, match: {}}")));
+		CHECK(judge.allows(tcp, 443) == allows);
+	}
 }
 
 TEST_CASE("29: the second pass finds an audited deny behind an enforced allow")

@@ -2,6 +2,7 @@
 #include "policy/edit.h"
 
 #include "base/text.h"
+#include "policy/conversion_steps.h"
 #include "policy/materialise.h"
 #include "policy/read.h"
 #include "policy/review.h"
@@ -86,6 +87,7 @@ Result<AcceptedEdit> accept_edit(const model::Policy &policy, const RuleRequest 
 		reading.fail("E_RULE_ID", {top, "id"},
 			     text(quoted(rule.id), " is not ", quoted(request.rule),
 				  ", the rule that is written"));
+	refuse_misleading_rule(reading, top, *tree, rule);
 	if (reading.failed())
 		return tl::unexpected(reading.error());
 	review_rule(reading, top, rule);

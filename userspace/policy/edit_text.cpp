@@ -85,7 +85,7 @@ Result<RuleEdit> edit_of(std::string_view json)
 model::Policy outline_of(std::string_view stored)
 {
 	model::Policy outline{};
-	outline.binds_strictly = {value_at(stored, R"("match_dns_binding")") == R"("strict")"};
+	outline.binds_strictly = {value_at(stored, R"("match_dns_binding")") != R"("loose")"};
 	for (const std::string_view written : groups_of(stored)) {
 		model::SourceGroup &group = outline.source_groups.emplace_back();
 		group.id = id_of(written);

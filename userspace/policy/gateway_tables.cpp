@@ -67,7 +67,8 @@ Result<std::shared_ptr<const Gateway>> gateway_of(const model::Policy &policy,
 			.nat_ranges = std::move(*ranges),
 			.has_tunnels = has_rule(policy, model::names_tunnel),
 			.has_internal_rules = has_rule(policy, model::is_internal),
-			.asymmetric = asymmetric_rules(policy)};
+			.asymmetric = asymmetric_rules(policy),
+			.private_domains = surroundings.resolvers.private_domains};
 	if (gateway.has_internal_rules && gateway.internal.size() > NW_INTERNAL_NETWORK_LIMIT)
 		return fail(ErrorKind::resource_exhausted,
 			    text("match.internal: this node has ", gateway.internal.size(),

@@ -1,6 +1,8 @@
 // Numbers the grant sets, for both the compiler and the DNS proxy.
 #include "policy/grant_sets.h"
 
+#include "policy/hosts/hosts.h"
+#include "policy/hosts/syntax/regex_entries.h"
 #include "policy/model/rule_traits.h"
 
 namespace neuwerk::policy {
@@ -63,8 +65,51 @@ bool has_any_destination(const model::Match &match)
 
 bool has_packet_order(const model::Policy &policy)
 {
-	return policy.asks_packet_order || may_have_hostnames(policy) ||
+	return policy.asks_packet_order || needs_packet_order(policy);
+}
+
+bool needs_packet_order(const model::Policy &policy)
+{
+	return may_have_hostnames(policy) ||
 	       has_rule(policy, [](const model::Rule &rule) { return !rule.match.hosts.empty(); });
+}
+
+bool is_exact_host(std::string_view entry)
+{
+	return !entry.starts_with('.') && entry.find('*') == std::string_view::npos &&
+	       !sets::is_set_entry(entry);
+}
+
+// A rule that lists its destination networks has named the addresses that it means.
+bool opens_only_public(const model::Rule &rule)
+{
+	const model::Match &match = rule.match;
+	if (rule.action != model::Action::allow || rule.allows.private_answers ||
+	    (rule.strict_dns_binding && !match.destinations.empty() && !has_any_destination(match)))
+		return false;
+	if (!match.dns_hostname)
+		return !std::ranges::all_of(match.hosts, is_exact_host);
+	const hosts::RegexEntries meaning = hosts::entries_of_regex(*match.dns_hostname);
+	return !meaning.is_exact || !std::ranges::all_of(meaning.entries, is_exact_host);
+}
+
+std::vector<std::string> exact_names_of(const model::Match &match)
+{
+	std::vector<std::string> names =
+		match.dns_hostname ? hosts::entries_of_regex(*match.dns_hostname).entries : match.hosts;
+	std::erase_if(names, std::not_fn(is_exact_host));
+	std::ranges::sort(names);
+	return names;
+}
+
+bool admits_nameless_hello(const model::Rule &rule)
+{
+	const model::Match &match = rule.match;
+	const std::vector<std::string> of_pattern =
+		match.dns_hostname ? hosts::entries_of_regex(*match.dns_hostname).entries
+				   : std::vector<std::string>();
+	return rule.allows.without_sni || intercepts(rule) ||
+	       std::ranges::count(match.dns_hostname ? of_pattern : match.hosts, hosts::every_name) != 0;
 }
 
 } // namespace neuwerk::policy

@@ -20,8 +20,18 @@ namespace neuwerk::policy {
 [[nodiscard]] bool has_any_destination(const model::Match &match); // of one family at least
 // Whether DNS queries are evaluated in the order of packets, and not by the client's first group alone.
 [[nodiscard]] bool has_packet_order(const model::Policy &policy);
-// The values are group << 16 | grant set.
-[[nodiscard]] std::string hosts_index_of(const model::Policy &policy);
+[[nodiscard]] bool needs_packet_order(const model::Policy &policy); // whatever dns_order says
+
+[[nodiscard]] bool is_exact_host(std::string_view entry); // of match.hosts: no wildcard, and no feed
+// Whether the rule has a wildcard or a feed, and no key that lets these open private addresses.
+[[nodiscard]] bool opens_only_public(const model::Rule &rule);
+[[nodiscard]] std::vector<std::string> exact_names_of(const model::Match &match); // ascending
+// Whether an allow by name matches a ClientHello without a server name on port 443.
+[[nodiscard]] bool admits_nameless_hello(const model::Rule &rule);
+
+// The values are group << 16 | grant set. The index also has the marks of hosts/marks.h.
+[[nodiscard]] std::string hosts_index_of(const model::Policy &policy,
+					 std::span<const std::string> private_domains = {});
 
 // As walk() of policy.h, when `is_granted` says which sets hold the destination. A connection that can reach
 // a TLS rule gets an allow that names no rule and has NW_DECISION_HAS_TLS: inspection/ evaluates it.

@@ -1,5 +1,5 @@
 // Places a policy's TLS rules and the index of its hosts at the end of a bank, for the poller and the proxy.
-#include "policy/hosts/hosts.h"
+#include "policy/hosts/marks.h"
 #include "policy/compile.h"
 #include "policy/model/bank_tail.h"
 #include "policy/model/rule_traits.h"
@@ -7,26 +7,43 @@
 #include "policy/tls_image.h"
 
 #include <algorithm>
+#include <deque>
 
 namespace neuwerk::policy {
 
-std::string hosts_index_of(const model::Policy &policy)
+std::string hosts_index_of(const model::Policy &policy, std::span<const std::string> private_domains)
 {
 	std::vector<hosts::Entry> entries;
+	std::deque<std::string> marks;
+	const auto mark = [&](std::string text, std::uint32_t value) {
+		if (text.size() <= UINT8_MAX)
+			entries.push_back({marks.emplace_back(std::move(text)), value});
+	};
+	const bool allows_all_private = std::ranges::count(private_domains, "") != 0;
 	for (std::uint32_t group = 0; group < policy.source_groups.size(); group++) {
 		std::uint32_t value = group << 16;
-		for (const std::uint32_t rule : strict_rules_of(policy.source_groups[group])) {
+		for (const std::uint32_t index : strict_rules_of(policy.source_groups[group])) {
+			const model::Rule &rule = policy.source_groups[group].rules[index];
 			value++;
-			for (const std::string &entry : policy.source_groups[group].rules[rule].match.hosts)
+			for (const std::string &entry : rule.match.hosts)
 				entries.push_back({entry, value});
+			if (rule.strict_dns_binding && admits_nameless_hello(rule))
+				entries.push_back({hosts::nameless_mark, value});
+			if (rule.match.hosts.empty() || allows_all_private || !opens_only_public(rule))
+				continue;
+			mark(hosts::public_only_mark(value), value);
+			for (const std::string &name : exact_names_of(rule.match))
+				mark(hosts::private_name_mark(name), value);
 		}
 	}
+	for (const std::string &domain : private_domains.first(marks.empty() ? 0 : private_domains.size()))
+		mark(hosts::private_name_mark('.' + domain), hosts::any_rule);
 	return hosts::build_index(entries);
 }
 
-HostsImage hosts_image_of(const model::Policy &policy)
+HostsImage hosts_image_of(const model::Policy &policy, const Resolvers &resolvers)
 {
-	const std::string index = hosts_index_of(policy);
+	const std::string index = hosts_index_of(policy, resolvers.private_domains);
 	std::string image = tls_image_of(policy);
 	if (index.empty() && image.empty() && !uses_any_resolver(policy))
 		return nullptr;

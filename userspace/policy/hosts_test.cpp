@@ -52,9 +52,8 @@ TEST_CASE("a selector that would widen its rule is refused, with its right place
 TEST_CASE("the strict default is stored, and a loose rule says what it opens")
 {
 	const std::string keys = R"(match: {dns_hostname: '^a\.com$', dst_ports: [443]})";
-	CHECK(says(accept_rule(keys), "opens port 443 to every address"));
-	const model::Policy stored =
-		parse(accept_rule(keys, {.binds_strictly = true}).value().stored, Syntax::json).value();
+	CHECK(says(accept_rule("match_dns_binding: loose, " + keys), "opens port 443 to every address"));
+	const model::Policy stored = parse(accept_rule(keys).value().stored, Syntax::json).value();
 	CHECK(stored.asks_packet_order);
 	CHECK(stored.source_groups[0].rules[0].strict_dns_binding);
 	CHECK(says(accept_rule("match: {dns_hostname: '^a|b$'}"), "it matches a.evil.test"));

@@ -137,6 +137,12 @@ void insert_strict_defaults(Node &document)
 	set_if_absent(document, "dns_order", "packet");
 }
 
+void insert_loose_binding(Node &document)
+{
+	if (!document.keys().empty())
+		set_if_absent(document, "match_dns_binding", "loose");
+}
+
 void insert_group_mode(Node &tree, std::string_view mode)
 {
 	const Node *written = member(tree, "source_groups");

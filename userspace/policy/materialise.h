@@ -12,8 +12,9 @@ namespace neuwerk::policy {
 // Gives `mode` to each group that has none; whatever else is wrong with the tree stays wrong.
 void insert_group_mode(Node &document, std::string_view mode);
 
-// Adds the keys that `policy.dns_binding: strict` implies, unless the author has set them.
+// Adds the keys with which language 1 has strict binding and the packet order, unless they are set.
 void insert_strict_defaults(Node &document);
+void insert_loose_binding(Node &document);
 
 // How many values the node has once every optional key is added, without the notes. The node need not be
 // valid.

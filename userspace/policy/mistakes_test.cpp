@@ -241,13 +241,14 @@ TEST_CASE("every enforced deny that an audit-mode deny opens is named")
 			words += warning.what + '\n';
 		return words;
 	};
-	const std::string watch =
-		"{id: watch, mode: audit, action: deny, match: {proto: tcp, dst_ports: [25]}}";
+	const std::string watch = "{id: watch, mode: audit, allow_in_audit: true, action: deny, match: "
+				  "{proto: tcp, dst_ports: [25]}}";
 	CHECK(opened(watch) == "audit mode: 'g/watch' allows traffic that is denied by default_policy, such "
 			       "as tcp 10.0.0.1 -> 1.2.3.4:25\n");
 	CHECK(contains(
 		opened(watch + ", {id: strict, action: deny, match: {proto: tcp, dst_ports: [20-30]}}"),
 		"denied by 'g/strict'"));
 	CHECK(opened(watch + ", {id: rest, action: allow, match: {}}").empty());
+	CHECK(opened("{id: watch, mode: audit, action: deny, match: {proto: tcp}}").empty());
 	CHECK(opened("{id: strict, action: deny, match: {proto: tcp}}").empty());
 }

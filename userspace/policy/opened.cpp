@@ -6,6 +6,7 @@
 #include "base/address.h"
 #include "base/text.h"
 #include "policy/document/document.h"
+#include "policy/model/rule_traits.h"
 
 #include <algorithm>
 #include <map>
@@ -18,9 +19,10 @@ namespace {
 constexpr std::size_t pair_limit_count = 200; // of decisions that differ
 constexpr std::size_t shown_count = 5;        // enforced denies that are named for one audited deny
 
-bool is_audited_deny(const model::Rule &rule)
+bool is_passing_deny(const model::SourceGroup &group, const model::Rule &rule)
 {
-	return rule.mode == model::Mode::audit && rule.action == model::Action::deny;
+	return rule.mode == model::Mode::audit && rule.action == model::Action::deny &&
+	       !only_reports(group, rule);
 }
 
 bool has_audited_default(const model::SourceGroup &group)
@@ -30,14 +32,15 @@ bool has_audited_default(const model::SourceGroup &group)
 
 bool has_audited_deny(const model::SourceGroup &group)
 {
-	return has_audited_default(group) || std::ranges::any_of(group.rules, is_audited_deny);
+	return has_audited_default(group) ||
+	       std::ranges::any_of(group.rules, std::bind_front(is_passing_deny, std::cref(group)));
 }
 
 // Rules keep their priority, so those that stay keep their order.
 model::Policy without_audited_denies(model::Policy policy)
 {
 	for (model::SourceGroup &group : policy.source_groups) {
-		std::erase_if(group.rules, is_audited_deny);
+		std::erase_if(group.rules, std::bind_front(is_passing_deny, std::cref(group)));
 		if (has_audited_default(group))
 			group.default_action.reset();
 	}

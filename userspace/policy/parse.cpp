@@ -3,6 +3,7 @@
 
 #include "base/saved_text.h"
 #include "base/text.h"
+#include "policy/conversion_steps.h"
 #include "policy/document/document.h"
 #include "policy/document/to_json.h"
 #include "policy/materialise.h"
@@ -16,7 +17,7 @@ namespace neuwerk::policy {
 
 namespace {
 
-Result<Node> read_document(std::string_view document, Syntax syntax, Writer writer)
+Result<Node> read_tree(std::string_view document, Syntax syntax, Writer writer)
 {
 	const std::size_t limit_bytes = writer == Writer::person ? document_limit_bytes : stored_limit_bytes;
 	if (document.size() > limit_bytes)
@@ -47,7 +48,36 @@ Error with_lookalike(Error error, std::string_view bytes, std::uint32_t line)
 	return error;
 }
 
+// Returns whether the tree must be read again.
+bool convert(Node &tree, const Terms &terms, Accepted &accepted)
+{
+	KeyEdits edits;
+	if (terms.conversion == Conversion::disable_misleading)
+		edits = disable_misleading_rules(tree, accepted.policy);
+	else if (terms.conversion >= Conversion::from_language_1)
+		edits = convert_from_language_1(tree, accepted.policy);
+	accepted.is_converted = !edits.empty();
+	const bool has_old_order =
+		!terms.binds_strictly && !keep_first_group_order(tree, accepted.policy).empty();
+	return drop_outdated_order(tree, accepted.policy) || accepted.is_converted || has_old_order;
+}
+
 } // namespace
+
+Result<DocumentTree> read_document(std::string_view document, Syntax syntax, Writer writer)
+{
+	auto tree = read_tree(document, syntax, writer);
+	if (!tree)
+		return tl::unexpected(tree.error());
+	const Node *language = member(*tree, "language");
+	if (!language)
+		return DocumentTree{std::move(*tree)};
+	if (language->integer() != language_version)
+		return fail(ErrorKind::invalid_argument,
+			    text("E_KEY: language: this release reads version ", language_version, ", not ",
+				 write_json(*language, Layout::compact)));
+	return DocumentTree{without_member(*tree, "language"), true};
+}
 
 Result<model::Policy> parse(std::string_view document, Syntax syntax, model::Action default_if_absent,
 			    Writer writer)
@@ -55,8 +85,8 @@ Result<model::Policy> parse(std::string_view document, Syntax syntax, model::Act
 	const auto tree = read_document(document, syntax, writer);
 	if (!tree)
 		return tl::unexpected(tree.error());
-	Reading reading(*tree, writer);
-	model::Policy policy = read_policy(reading, *tree, default_if_absent);
+	Reading reading(tree->root, writer);
+	model::Policy policy = read_policy(reading, tree->root, default_if_absent);
 	if (reading.failed())
 		return tl::unexpected(with_lookalike(reading.error(), document, reading.line()));
 	return policy;
@@ -64,23 +94,33 @@ Result<model::Policy> parse(std::string_view document, Syntax syntax, model::Act
 
 Result<Accepted> accept(std::string_view document, Syntax syntax, const Terms &terms)
 {
-	auto tree = read_document(document, syntax, terms.writer);
-	if (!tree)
-		return tl::unexpected(tree.error());
+	auto read = read_document(document, syntax, terms.writer);
+	if (!read)
+		return tl::unexpected(read.error());
+	Node &tree = read->root;
 	if (!terms.group_mode.empty())
-		insert_group_mode(*tree, terms.group_mode);
-	if (terms.binds_strictly)
-		insert_strict_defaults(*tree);
-	Reading reading(*tree, terms.writer);
-	Accepted accepted;
-	accepted.policy = read_policy(reading, *tree, terms.default_if_absent);
+		insert_group_mode(tree, terms.group_mode);
+	if (terms.conversion == Conversion::from_strict_language_1)
+		insert_strict_defaults(tree);
+	else if (!terms.binds_strictly && terms.conversion != Conversion::from_language_1)
+		insert_loose_binding(tree);
+	Reading reading(tree, terms.writer);
+	Accepted accepted{.has_new_keys = read->names_language};
+	accepted.policy = read_policy(reading, tree, terms.default_if_absent);
 	if (reading.failed())
 		return tl::unexpected(with_lookalike(reading.error(), document, reading.line()));
+	note_new_keys(tree, accepted);
+	if (convert(tree, terms, accepted)) {
+		reading.clear_warnings();
+		accepted.policy = read_policy(reading, tree, terms.default_if_absent);
+	}
+	if (terms.conversion == Conversion::refuse_misleading && terms.writer != Writer::record)
+		refuse_misleading_rules(reading, tree, accepted.policy);
 	review_policy(accepted.policy, reading);
 	if (reading.failed())
 		return tl::unexpected(reading.error());
 	accepted.warnings = reading.take_warnings();
-	auto [stored, value_count] = materialised(std::move(*tree), accepted.policy, document.size());
+	auto [stored, value_count] = materialised(std::move(tree), accepted.policy, document.size());
 	if (stored.size() > stored_limit_bytes || value_count > node_limit) // nobody could read it again
 		return fail(ErrorKind::invalid_argument,
 			    text("E_JSON: with every optional key, as it is stored, the document has ",
@@ -94,7 +134,7 @@ Result<Accepted> accept(std::string_view document, Syntax syntax, const Terms &t
 Stripped strip(std::string_view document, Syntax syntax, std::span<const std::string_view> keys)
 {
 	Stripped stripped;
-	auto tree = read_document(document, syntax, Writer::person);
+	auto tree = read_tree(document, syntax, Writer::person);
 	if (!tree) {
 		stripped.problem = tree.error().what;
 		return stripped;
@@ -106,8 +146,9 @@ Stripped strip(std::string_view document, Syntax syntax, std::span<const std::st
 		}
 	if (!stripped.keys.empty())
 		stripped.json = write_json(*tree, Layout::compact);
-	Reading reading(*tree, Writer::person);
-	(void)read_policy(reading, *tree, model::Action::deny);
+	const Node rest = member(*tree, "language") ? without_member(*tree, "language") : *tree;
+	Reading reading(rest, Writer::person);
+	(void)read_policy(reading, rest, model::Action::deny);
 	if (reading.failed())
 		stripped.problem = with_lookalike(reading.error(), document, reading.line()).what;
 	return stripped;

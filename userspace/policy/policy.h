@@ -54,11 +54,21 @@ struct Warning {
 	std::string what;
 };
 
+// What happens to the rules of a document. conversion.h describes the languages.
+enum class Conversion {
+	refuse_misleading,  // a new write; a record is read as with `none`
+	disable_misleading, // An allow by tls.sni alone gets `enabled: false`.
+	none,
+	from_language_1,
+	from_strict_language_1, // as a node with policy.dns_binding: strict stored it
+};
+
 struct Terms { // what a document is read with
 	model::Action default_if_absent = model::Action::deny;
 	std::string group_mode; // of a group without one (the legacy routes); empty: mode is required
 	Writer writer = Writer::person;
-	bool binds_strictly = false; // the configuration key policy.dns_binding
+	bool binds_strictly = true; // the configuration key policy.dns_binding
+	Conversion conversion = Conversion::refuse_misleading;
 };
 
 // A document from one reading: what it means, what to keep of it, what to say about it.
@@ -68,6 +78,9 @@ struct Accepted {
 	// kept, default_policy resolved.
 	std::string stored;
 	std::vector<Warning> warnings;
+	bool is_converted = false; // Terms::conversion has changed a rule.
+	bool has_new_keys = false; // As it was written, it uses a key or a note that language 1 lacks.
+	std::string key_beyond_language_1 = {}; // the first of those with a meaning that language 1 lacks
 };
 [[nodiscard]] Result<Accepted> accept(std::string_view document, Syntax syntax, const Terms &terms);
 
@@ -108,6 +121,7 @@ public:
 	[[nodiscard]] std::string_view group_name(model::Decider decider) const;
 	[[nodiscard]] std::string_view rule_name(model::Decider decider) const;
 	[[nodiscard]] std::size_t group_count() const;
+	[[nodiscard]] const std::vector<std::string> &private_domains() const; // as in Resolvers
 	[[nodiscard]] const std::shared_ptr<const Resolved> &resolved() const; // null unless it uses_sets()
 	// The policy to which the numbers of rules and grant sets refer. `written` is what was compiled.
 	[[nodiscard]] const model::Policy &effective(const model::Policy &written) const
@@ -148,8 +162,8 @@ private:
 // one that only hundreds of others hide together may be missing.
 [[nodiscard]] std::vector<Warning> unreached(const model::Policy &policy, const CompiledPolicy &compiled);
 
-// A deny in audit mode ends the evaluation with an allow, whatever stands behind it: names every enforced
-// deny that is opened so, with a packet. `compile` as `compiled` was made.
+// A deny of a group in audit mode, or one with allow_in_audit, ends the evaluation with an allow. This names
+// every enforced deny that is opened so, with a packet. `compile` as `compiled` was made.
 using Compile = std::function<Result<CompiledPolicy>(const model::Policy &policy)>;
 [[nodiscard]] std::vector<Warning> opened_by_audit(const model::Policy &policy,
 						   const CompiledPolicy &compiled, const Compile &compile);

@@ -20,7 +20,8 @@ struct Inherited {
 				    Inherited inherited);
 void read_tests(Reading &reading, Object &document, std::vector<model::PolicyTest> &out);
 [[nodiscard]] model::Sources read_sources(Reading &reading, const Node &node, const Path &path);
-[[nodiscard]] model::Match read_match(Reading &reading, const Node &node, const Path &path);
+// `opens`: the rule lets traffic pass in an enforcing group.
+[[nodiscard]] model::Match read_match(Reading &reading, const Node &node, const Path &path, bool opens);
 [[nodiscard]] model::Tls read_tls(Reading &reading, const Node &node, const Path &path);
 [[nodiscard]] model::Http read_http(Reading &reading, const Node &node, const Path &path);
 

@@ -172,6 +172,8 @@ std::optional<model::HttpHeaders> read_headers(Reading &reading, Object &message
 				   read_names(reading, object, "deny_present", Letters::lower),
 				   read_exact_map(reading, object, "exact", Letters::lower),
 				   read_regex_map(reading, object, "regex", Letters::lower)};
+	std::ranges::move(read_names(reading, object, "require_absent", Letters::lower),
+			  std::back_inserter(headers.deny_present));
 	require(reading,
 		!headers.require_present.empty() || !headers.deny_present.empty() || !headers.exact.empty() ||
 			!headers.regex.empty(),

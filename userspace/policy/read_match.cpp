@@ -246,7 +246,7 @@ void read_addresses(Reading &reading, Object &object, std::string_view key, std:
 	});
 }
 
-model::Match read_match(Reading &reading, const Node &node, const Path &path)
+model::Match read_match(Reading &reading, const Node &node, const Path &path, bool opens)
 {
 	Object object(reading, node, path, Kind::match);
 	model::Match match;
@@ -271,8 +271,8 @@ model::Match read_match(Reading &reading, const Node &node, const Path &path)
 	const bool has_destinations = !match.destinations.empty() || has_destination_sets(match);
 	object.check_empty(has_destinations ? std::span(destinations) : std::span<const std::string_view>());
 	check_combinations(reading, object, match);
-	if (match.protocol == protocol_icmp && match.more_protocols.empty() && match.icmp_types.empty() &&
-	    match.icmp_codes.empty()) {
+	if (opens && match.protocol == protocol_icmp && match.more_protocols.empty() &&
+	    match.icmp_types.empty() && match.icmp_codes.empty()) {
 		// Echo reply, unreachable (net, fragmentation needed) and time exceeded; not the echo
 		// request.
 		match.icmp_types = {0, 3, 11};

@@ -2,6 +2,7 @@
 #include "policy/read.h"
 
 #include "base/text.h"
+#include "policy/conversion.h"
 #include "policy/edit.h"
 #include "policy/grant_sets.h"
 
@@ -112,16 +113,18 @@ void check_is_policy(Reading &reading, const Node &document)
 		text("not a policy: the document has neither source_groups nor default_policy", guess));
 }
 
-bool read_dns_order(Reading &reading, Object &object, const model::Policy &policy)
+// The order that the converter has written ends with the first hosts rule, as it did in language 1.
+bool read_dns_order(Reading &reading, Object &object, const Node &document, const model::Policy &policy)
 {
 	const auto word = object.optional_text("dns_order");
 	if (word && word != "packet" && word != "first_group")
 		reading.fail("E_JSON", object.path("dns_order"),
 			     text(quoted(*word), " is not packet or first_group"));
-	if (word == "first_group" && has_packet_order(policy))
+	if (word == "first_group" && has_packet_order(policy) && reading.writer() != Writer::record &&
+	    !member(document, conversion_note))
 		reading.fail("E_HOST", object.path("dns_order"),
 			     "a policy with hosts, feeds or threat_action: deny always has the order packet");
-	return word == "packet";
+	return word != "first_group";
 }
 
 model::Policy read_top(Reading &reading, const Node &document, model::Action default_if_absent)
@@ -136,7 +139,7 @@ model::Policy read_top(Reading &reading, const Node &document, model::Action def
 	policy.default_policy = word ? read_action(reading, "E_DEFAULT", *word, object.path("default_policy"),
 						   policy.default_rejects)
 				     : default_if_absent;
-	const bool strict = read_binding(reading, object, false);
+	const bool strict = read_binding(reading, object, true);
 	policy.binds_strictly = {strict};
 	std::unordered_set<std::string> ids;
 	object.each("source_groups", [&](const Node &item, const Path &at) {
@@ -149,7 +152,7 @@ model::Policy read_top(Reading &reading, const Node &document, model::Action def
 	});
 	read_inbound(reading, object, policy);
 	read_sets(reading, object, policy);
-	policy.asks_packet_order = read_dns_order(reading, object, policy);
+	policy.asks_packet_order = read_dns_order(reading, object, document, policy);
 	read_injections(reading, object, policy.injections);
 	read_tests(reading, object, policy.tests);
 	return policy;
@@ -177,8 +180,14 @@ model::Rule read_rule(Reading &reading, const Node &node, const Path &path, std:
 	rule.expires_s = read_expiry(reading, object);
 	if (read_disabled(reading, object))
 		rule.expires_s = model::disabled_s;
+	rule.allows = {.in_audit = read_flag(reading, object, "allow_in_audit"),
+		       .without_sni = read_flag(reading, object, "allow_without_sni"),
+		       .private_answers = read_flag(reading, object, "allow_private_answers")};
+	rule.is_converted = {member(node, conversion_note) != nullptr};
 	if (const Node *match = object.find_required("match")) {
-		rule.match = read_match(reading, *match, object.path("match"));
+		rule.match = read_match(reading, *match, object.path("match"),
+					rule.action == model::Action::allow ||
+						(rule.allows.in_audit && rule.mode == model::Mode::audit));
 		if (rule.action == model::Action::allow && rule.match.destinations.empty() &&
 		    !rule.match.is_internal && rule.match.hosts.empty() &&
 		    !has_destination_sets(rule.match) && has_empty_destinations(*match, reading.writer()))

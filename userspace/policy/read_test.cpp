@@ -19,11 +19,11 @@ model::Policy parsed(std::string_view document, Syntax syntax = Syntax::yaml)
 	return *policy;
 }
 
-model::Rule rule(std::string_view fields)
+model::Rule rule(std::string_view fields, std::string_view action = "deny")
 {
 	return parsed(text("source_groups: [{id: g, mode: audit, sources: {ips: [10.0.0.1]}, rules: [{id: r, "
-			   "action: deny, ",
-			   fields, "}]}]"))
+			   "action: ",
+			   action, ", ", fields, "}]}]"))
 		.source_groups[0]
 		.rules[0];
 }
@@ -41,11 +41,11 @@ std::vector<policy::Warning> warnings(std::string_view document)
 	return found->warnings;
 }
 
-std::vector<policy::Warning> rule_warnings(std::string_view fields)
+std::vector<policy::Warning> rule_warnings(std::string_view fields, std::string_view action = "deny")
 {
 	return warnings(text("source_groups: [{id: g, mode: audit, sources: {ips: [10.0.0.1]}, rules: [{id: "
-			     "r, action: deny, ",
-			     fields, "}]}]"));
+			     "r, action: ",
+			     action, ", ", fields, "}]}]"));
 }
 
 constexpr std::string_view everything = R"yaml(
@@ -75,6 +75,7 @@ source_groups:
   - id: meta
     action: allow
     match:
+      dst_cidrs: [0.0.0.0/0]
       tls:
         sni: {exact: [API.example.com., ""], regex: ^api}
         server_dn: " CN=a, O=b + OU=c "
@@ -95,8 +96,8 @@ source_groups:
             methods: [GET, post]
             path: {exact: [/A], prefix: [/b/], regex: ^/c}
             query: {keys_present: [K], key_values_exact: {k: [v, " ", w]}, key_values_regex: {z: ^1}}
-            headers: {require_present: [X-A], deny_present: [X-B], exact: {X-C: [v]}, regex: {X-D: ^v}}
-          response: {headers: {deny_present: [Server]}}
+            headers: {require_present: [X-A], require_absent: [X-B], exact: {X-C: [v]}, regex: {X-D: ^v}}
+          response: {headers: {require_absent: [Server]}}
 )yaml";
 
 std::string with_certificate(std::string document)
@@ -118,7 +119,7 @@ TEST_CASE("every field of a document survives the way through the normalised for
 	CHECK(parsed(normalised, Syntax::json) == policy);
 	CHECK(parsed(normalised, Syntax::yaml) == policy);
 	CHECK(policy::to_json(parsed(normalised, Syntax::json)) == normalised);
-	const auto again = policy::accept(normalised, Syntax::json, {});
+	const auto again = policy::accept(normalised, Syntax::json, {.conversion = policy::Conversion::none});
 	CHECK_MESSAGE(again, (again ? "" : again.error().what));
 }
 
@@ -168,7 +169,8 @@ TEST_CASE("numbers and names of protocols mean the same, any means none")
 	CHECK(rule("match: {proto: 0}").match.protocol == 0);
 	CHECK_FALSE(rule("match: {proto: ANY}").match.protocol);
 	CHECK_FALSE(rule("match: {proto: null}").match.protocol);
-	CHECK(rule("match: {proto: 1}").match.icmp_types.size() == 3);
+	CHECK(rule("match: {proto: 1}").match.icmp_types.empty());
+	CHECK(rule("match: {proto: 1}", "allow").match.icmp_types.size() == 3);
 	CHECK(rule("match: {proto: icmp, icmp_codes: [1]}").match.icmp_types.empty());
 }
 
@@ -236,14 +238,17 @@ TEST_CASE("patterns that match more than they seem to are reported")
 
 TEST_CASE("a hostname that does not limit the packets of its rule is reported, unless the binding is strict")
 {
-	CHECK(rule_warnings("match: {dns_hostname: '^a$', proto: tcp}").size() == 1);
-	CHECK(rule_warnings("match_dns_binding: strict, match: {dns_hostname: '^a$', proto: tcp}").empty());
-	CHECK(rule_warnings("match: {dns_hostname: '^a$'}").empty());
+	CHECK(rule_warnings("match_dns_binding: loose, match: {dns_hostname: '^a$', proto: tcp}").size() ==
+	      1);
+	CHECK(rule_warnings("match: {dns_hostname: '^a$', proto: tcp}").empty());
+	CHECK(rule_warnings("match_dns_binding: loose, match: {dns_hostname: '^a$'}").empty());
 }
 
-TEST_CASE("icmp without types, which selects no ping, is reported")
+TEST_CASE("an allow of icmp without types, which selects no ping, is reported")
 {
-	CHECK(rule_warnings("match: {proto: icmp}")[0].what.find("excludes ping") != std::string::npos);
+	CHECK(rule_warnings("match: {proto: icmp}").empty());
+	CHECK(rule_warnings("match: {proto: icmp}", "allow").at(0).what.find("excludes ping") !=
+	      std::string::npos);
 	CHECK(rule_warnings("match: {proto: icmp, icmp_types: [0, 8]}").empty());
 	CHECK(rule_warnings("match: {proto: any}").empty());
 }

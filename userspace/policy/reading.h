@@ -61,6 +61,11 @@ public:
 		return {ErrorKind::invalid_argument, problem_};
 	}
 	[[nodiscard]] std::vector<Warning> take_warnings();
+	void clear_warnings() // before the document is read again
+	{
+		warnings_.clear();
+		any_destination_.clear();
+	}
 
 	// An allow rule with an empty list of destinations.
 	void note_any_destination(std::string_view rule_id)

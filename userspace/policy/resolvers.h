@@ -14,6 +14,8 @@ struct Resolvers {
 	bool checks_server_names = false;
 	bool redirects_dns = false;               // Port 53 of every address goes to the proxy.
 	std::vector<Address> not_redirected = {}; // sources whose queries would loop: the upstreams
+	// Wildcards and feeds may open private addresses for the names in these. The root is the empty name.
+	std::vector<std::string> private_domains = {};
 
 	bool operator==(const Resolvers &) const = default;
 };

@@ -109,6 +109,18 @@ void review_rule_ids(Reading &reading, const Path &rules, const model::SourceGro
 	}
 }
 
+// A key that asks for a risky meaning must not seem to be in effect where it is not.
+void review_permissions(Reading &reading, const Path &path, const model::Rule &rule)
+{
+	const bool allows = rule.action == model::Action::allow;
+	if (rule.allows.in_audit && allows)
+		reading.warn({path, "allow_in_audit"}, "this has no effect in an allow rule: remove it");
+	for (const auto &[key, is_set] : {std::pair("allow_without_sni", rule.allows.without_sni),
+					  std::pair("allow_private_answers", rule.allows.private_answers)})
+		if (is_set && !(allows && (has_names(rule.match) || has_destination_sets(rule.match))))
+			reading.warn({path, key}, "this applies only to an allow by hostname: remove it");
+}
+
 void review_half_closed(Reading &reading, const Path &path, const model::Rule &rule)
 {
 	const std::vector<Network> &to = rule.match.destinations;
@@ -187,6 +199,7 @@ void review_rule(Reading &reading, const Path &path, const model::Rule &rule)
 	const Path match(path, "match");
 	review_match(reading, match, rule.match);
 	review_gateway_rule(reading, match, rule);
+	review_permissions(reading, path, rule);
 	if (rule.match.tls)
 		review_tls_rule(reading, match, rule);
 	if (!rule.match.dns_hostname || !selects_packets(rule.match) || rule.strict_dns_binding)

@@ -68,16 +68,10 @@ std::string_view problem_of_path_regex(std::string_view regex)
 	return "";
 }
 
-void review_headers(Reading &reading, const Path &message, const std::optional<model::HttpHeaders> &headers,
-		    model::Action action)
+void review_headers(Reading &reading, const Path &message, const std::optional<model::HttpHeaders> &headers)
 {
 	if (!headers)
 		return;
-	if (action == model::Action::deny && !headers->deny_present.empty())
-		reading.warn({message, "headers"},
-			     text("this rule denies a message without ",
-				  quoted(headers->deny_present.front()),
-				  ", and not one with it: to deny the header, use require_present"));
 	for (const auto &[name, values] : headers->exact)
 		if (name == "content-type" && std::ranges::none_of(values, [](const std::string &value) {
 			    return value.find(';') != std::string::npos;
@@ -97,8 +91,7 @@ void review_headers(Reading &reading, const Path &message, const std::optional<m
 	std::ranges::for_each(headers->regex, check, &model::NamedRegex::name);
 }
 
-void review_request(Reading &reading, const Path &path, const model::HttpRequest &request,
-		    model::Action action)
+void review_request(Reading &reading, const Path &path, const model::HttpRequest &request)
 {
 	if (request.host)
 		review_exact_names(reading, {path, "host"}, request.host->exact);
@@ -107,7 +100,7 @@ void review_request(Reading &reading, const Path &path, const model::HttpRequest
 			reading.warn({path, "methods"},
 				     text(quoted(method), " is not a standard HTTP method: list each one by "
 							  "itself, as in [GET, POST]"));
-	review_headers(reading, path, request.headers, action);
+	review_headers(reading, path, request.headers);
 	if (!request.path)
 		return;
 	const std::string regex = request.path->regex.value_or("");
@@ -169,6 +162,8 @@ std::string quic_opening(const model::SourceGroup &group, const model::Rule &res
 {
 	for (const std::size_t index : by_priority(group.rules)) {
 		const model::Rule &rule = group.rules[index];
+		if (only_reports(group, rule))
+			continue;
 		if (matches_quic(rule.match) && (shares_hosts(rule, restricting) ||
 						 (!has_names(rule.match) && has_any_destination(rule.match))))
 			return rule.action == model::Action::allow ? text("rule ", quoted(rule.id)) : "";
@@ -186,16 +181,11 @@ void review_tls_rule(Reading &reading, const Path &match, const model::Rule &rul
 		review_exact_names(reading, {path, "sni"}, tls.sni->exact);
 	const Path http(path, "http");
 	if (tls.http && tls.http->request)
-		review_request(reading, {http, "request"}, *tls.http->request, rule.action);
+		review_request(reading, {http, "request"}, *tls.http->request);
 	if (tls.http && tls.http->response)
-		review_headers(reading, {http, "response"}, tls.http->response->headers, rule.action);
+		review_headers(reading, {http, "response"}, tls.http->response->headers);
 	if (model::needs_certificate(tls))
 		review_certificate_rule(reading, path, rule);
-	else if (tls.sni && rule.action == model::Action::allow && !rule.strict_dns_binding &&
-		 has_any_destination(rule.match))
-		reading.warn(path,
-			     "a client can send any server name to any address, so this rule opens every "
-			     "address: add hosts or dst_cidrs");
 }
 
 void review_quic(Reading &reading, const Path &path, const model::SourceGroup &group,

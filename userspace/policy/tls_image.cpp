@@ -9,7 +9,9 @@ std::string tls_image_of(const model::Policy &policy)
 {
 	if (!has_rule(policy, has_tls))
 		return {};
-	model::Policy reduced{.default_policy = policy.default_policy, .injections = policy.injections};
+	model::Policy reduced{.default_policy = policy.default_policy,
+			      .asks_packet_order = true,
+			      .injections = policy.injections};
 	for (const model::SourceGroup &group : policy.source_groups) {
 		std::vector<model::Rule> rules;
 		for (std::uint32_t place = 0; place < group.rules.size(); place++)

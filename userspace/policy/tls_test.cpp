@@ -77,8 +77,7 @@ TEST_CASE("a TLS rule that does not do what it seems to gets a warning")
 	const std::string get = "hosts: [a.test], tls: {mode: intercept, http: {request: {path: {prefix: [";
 	const std::string deny = "{id: d, action: deny, match: {tls: {sni: [a.test]}}}";
 	for (const auto &[rules, cause] :
-	     {std::pair(allow("tls: {sni: [a.test]}"), "opens every address"),
-	      {allow("dst_ips: [192.0.2.1], tls: {sni: ['*.a.test']}"), "letter by letter"},
+	     {std::pair(allow("dst_ips: [192.0.2.1], tls: {sni: ['*.a.test']}"), "letter by letter"),
 	      {allow("tls: {server_san: [a.test]}"), "denies such connections"},
 	      {allow("tls: {server_san: [a.test], tls13_uninspectable: allow}"), "allows such connections"},
 	      {allow(get + "docs]}}}}"), "begins with /"},
@@ -90,8 +89,6 @@ TEST_CASE("a TLS rule that does not do what it seems to gets a warning")
 	      {allow(get + "/], regex: '^https?://a/'}}}}"), "sees only the path"},
 	      {allow(get + R"(/], regex: '^/watch\?v='}}}})"), "sees no query"},
 	      {allow(get + "/]}, headers: {exact: {Content-Type: [text/html]}}}}}"), "charset"},
-	      {"{id: d, action: deny, match: {" + get + "/]}, headers: {deny_present: [cookie]}}}}}}",
-	       "use require_present"},
 	      {deny + ", " + allow("hosts: [.a.test]"), "rule 'r' allows UDP port 443"},
 	      {deny + ", " + allow("dst_ports: [443]"), "rule 'r' allows UDP port 443"}})
 		CHECK_MESSAGE(tls_warnings(rules).find(cause) != std::string::npos, rules);

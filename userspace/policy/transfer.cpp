@@ -49,10 +49,11 @@ std::string tables_format(const Surroundings &surroundings)
 	for (const Network &network : surroundings.internal)
 		networks.insert(format_network(network));
 	std::string format = text(tables_version, std::endian::native == std::endian::little ? "le" : "be",
-				  " families hosts tls guards");
+				  " families hosts tls guards reports");
 	for (const std::string &network : networks)
 		format += ' ' + network;
-	const Resolvers &resolvers = surroundings.resolvers;
+	Resolvers resolvers = surroundings.resolvers;
+	resolvers.private_domains.clear(); // Each node builds the index of hosts itself.
 	if (resolvers == Resolvers())
 		return format;
 	format += text(" dns ", int{resolvers.closes_dns}, int{resolvers.closes_dot},
@@ -76,7 +77,8 @@ std::string export_tables(const CompiledPolicy &compiled)
 		    tail_for(compiled.group_count(), compiled.tables().gateway->has_tunnels));
 }
 
-Result<CompiledPolicy> import_tables(const model::Policy &policy, std::string_view tables, Budget budget)
+Result<CompiledPolicy> import_tables(const model::Policy &policy, std::string_view tables, Budget budget,
+				     const Resolvers &resolvers)
 {
 	if (!policy.inbound.empty() || has_rule(policy, model::is_internal))
 		return fail(ErrorKind::invalid_argument,
@@ -101,9 +103,10 @@ Result<CompiledPolicy> import_tables(const model::Policy &policy, std::string_vi
 		imported.root = std::bit_cast<nw_families>(imported.nodes[NW_REF_INDEX(head.root)]).root;
 	}
 	const auto all = std::make_shared<CompiledPolicy::Tables>(
-		named(std::move(imported), policy, hosts_image_of(policy)));
-	all->gateway = std::make_shared<const Gateway>(
-		Gateway{.has_tunnels = has_rule(policy, model::names_tunnel)});
+		named(std::move(imported), policy, hosts_image_of(policy, resolvers)));
+	all->gateway =
+		std::make_shared<const Gateway>(Gateway{.has_tunnels = has_rule(policy, model::names_tunnel),
+							.private_domains = resolvers.private_domains});
 	if (CompiledPolicy(all).node_count() > budget.nodes) // It may still fit without its range index.
 		return fail(ErrorKind::resource_exhausted, "compiled policy: larger than the maps");
 	return CompiledPolicy(all);

@@ -15,7 +15,7 @@ namespace neuwerk::policy {
 [[nodiscard]] std::string export_tables(const CompiledPolicy &compiled);
 // `tables` must be compiled from `policy` and come from a trusted source. Fails if they do not fit.
 [[nodiscard]] Result<CompiledPolicy> import_tables(const model::Policy &policy, std::string_view tables,
-						   Budget budget);
+						   Budget budget, const Resolvers &resolvers = {});
 
 struct Stripped {
 	std::string problem;           // why the rest is invalid as user input; empty if it is valid

@@ -109,6 +109,11 @@ std::size_t CompiledPolicy::group_count() const
 	return tables_->groups->size();
 }
 
+const std::vector<std::string> &CompiledPolicy::private_domains() const
+{
+	return tables_->gateway->private_domains;
+}
+
 const std::shared_ptr<const Resolved> &CompiledPolicy::resolved() const
 {
 	return tables_->resolved;

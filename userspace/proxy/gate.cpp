@@ -125,9 +125,17 @@ void Gate::select(Protocol protocol, const std::string &name)
 	}
 }
 
+void Gate::select_without_name(Protocol protocol)
+{
+	tunnel_.reset();
+	selected_ = std::make_shared<Selected>(Selected{{packet_, protocol, resolved_name_, true}});
+	selected_->is_granted = true;
+}
+
 void Gate::select_into(std::shared_ptr<Selected> &slot, Protocol protocol, const std::string &name) const
 {
-	if (slot && slot->connection.protocol == protocol && slot->connection.name == name)
+	if (slot && slot->connection.protocol == protocol && slot->connection.name == name &&
+	    !slot->connection.is_name_from_tunnel)
 		return;
 	if (!name.empty() && name == format_address(packet_.destination))
 		return select_into(slot, protocol, "");
@@ -188,7 +196,14 @@ inspection::Verdict Gate::decide(Selected &selected, const Evaluate &evaluate)
 
 inspection::Verdict Gate::evaluate()
 {
-	return decide(*selected_, [&](const Selected &each) { return each.selection.evaluate(known_); });
+	return decide(*selected_, [&](const Selected &each) {
+		const Verdict verdict = each.selection.evaluate(known_);
+		// An interception begins with a handshake with the server, which deny rules alone must not
+		// open.
+		return verdict.step == Step::intercept && !each.selection.may_allow_anything()
+			       ? each.selection.best_case(known_)
+			       : verdict;
+	});
 }
 
 inspection::Verdict Gate::evaluate_relayed()
@@ -248,7 +263,7 @@ inspection::Verdict Gate::evaluate_tunnel()
 
 bool Gate::may_allow_anything()
 {
-	select(Protocol::tls, "");
+	select(Protocol::other, ""); // The client has not shown yet whether it has a server name.
 	return evaluate().reason != Reason::blocked && selected_->selection.may_allow_anything();
 }
 

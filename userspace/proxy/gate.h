@@ -35,6 +35,8 @@ public:
 	// Makes these the rules of the connection. An address as the name counts as no name.
 	// If a TLS server name differs from the resolved name, the rules of both apply.
 	void select(inspection::Protocol protocol, const std::string &name);
+	// For a tunnel to a hostname, whose client has shown no name in its first bytes.
+	void select_without_name(inspection::Protocol protocol);
 	void set_probe_result(ProbeResult result, bool client_offers_tls13);
 
 	// The step is needs_probe whenever set_probe_result() must be called first.

@@ -121,8 +121,8 @@ void Session::classify(inspection::Protocol protocol)
 	const ClientHello &hello = first_->hello();
 	offers_tls13_ = hello.offers_tls13;
 	gate_.select(protocol, protocol == Protocol::tls ? hello.name : "");
-	if (gate_.connection().name.empty())
-		gate_.select(protocol, required_host_);
+	if (gate_.connection().name.empty() && !required_host_.empty())
+		gate_.select_without_name(protocol);
 	if (!required_host_.empty() && protocol == Protocol::unreadable)
 		return fail(inspection::Reason::unreadable_handshake);
 	required_host_ = gate_.connection().name;

@@ -104,9 +104,13 @@ export type PolicyNames1 = string[];
  */
 export type PolicyNames2 = string[];
 /**
- * Headers that must all be absent, also in a deny rule.
+ * Headers that must all be absent.
  */
 export type PolicyNames3 = string[];
+/**
+ * In an allow rule, the same as require_absent. A deny rule cannot have it.
+ */
+export type PolicyNames4 = string[];
 /**
  * Sets that extend from. They can have feeds, but no hostnames.
  *
@@ -126,7 +130,7 @@ export type PolicyPrefixes2 = string[];
  */
 export type PolicyAction2 = string;
 export type PolicyAddresses2 = string[];
-export type PolicyNames4 = string[];
+export type PolicyNames5 = string[];
 export type PolicyOctets2 = number[];
 export type PolicyPorts3 = (number | string)[];
 /**
@@ -236,7 +240,7 @@ export interface ApiSchemas {
 	PolicyLint?: PolicyLint;
 	PolicyMatch?: PolicyMatch1;
 	PolicyNameMatch?: PolicyNameMatch;
-	PolicyNames?: PolicyNames4;
+	PolicyNames?: PolicyNames5;
 	PolicyNodeSelector?: PolicyNodeSelector;
 	PolicyOctets?: PolicyOctets2;
 	PolicyPodSelector?: PolicyPodSelector;
@@ -1316,6 +1320,10 @@ export interface ServiceAccountToken {
 }
 export interface NamedPolicy {
 	/**
+	 * Version of the policy language. A document that has this key never keeps the meanings of version 1. It is not stored.
+	 */
+	language?: number | null;
+	/**
 	 * Action for traffic that no group decides. If omitted, the default is written into the stored policy.
 	 */
 	default_policy?: PolicyAction | null;
@@ -1364,8 +1372,9 @@ export interface NamedPolicy {
 		| {
 				[k: string]: unknown;
 		  }
-		| PolicyAction
+		| number
 		| null
+		| PolicyAction
 		| "strict"
 		| "loose"
 		| "packet"
@@ -1630,9 +1639,21 @@ export interface PolicyRule {
 	priority?: number | null;
 	action: PolicyAction1;
 	/**
-	 * In audit mode, a deny is reported and the traffic passes.
+	 * In an enforcing group, a deny in audit mode only reports, and the other rules decide.
 	 */
 	mode?: ("audit" | "enforce") | null;
+	/**
+	 * With true, a deny in audit mode allows what it matches, although its group enforces.
+	 */
+	allow_in_audit?: boolean | null;
+	/**
+	 * With true, an allow by hostname also matches a TLS connection to port 443 without a server name. Such a connection reaches every site at the address.
+	 */
+	allow_without_sni?: boolean | null;
+	/**
+	 * With true, the wildcards and feeds of an allow rule also open private addresses.
+	 */
+	allow_private_answers?: boolean | null;
 	/**
 	 * Applies to rules with dns_hostname and other selectors. With strict, the selectors match only addresses that the rule's hostnames resolved to. With loose, they match any address.
 	 */
@@ -1689,7 +1710,7 @@ export interface PolicyMatch {
 	 */
 	dns_hostname?: string | null;
 	/**
-	 * IP protocol, or a list such as tcp, udp]. ESP and GRE pass only by a rule that names them. Without types and codes, icmp matches types 0, 3 and 11 with codes 0 and 4, which excludes ping; icmpv6 matches all types, and so does icmp in a list with other protocols.
+	 * IP protocol, or a list such as tcp, udp]. ESP and GRE pass only by a rule that names them. Without types and codes, a deny of icmp matches all types. An allow matches types 0, 3 and 11 with codes 0 and 4, which excludes ping. icmpv6 matches all types, and so does icmp in a list with other protocols.
 	 */
 	proto?: (string | number | [string | number, ...(string | number)[]]) | null;
 	src_ports?: PolicyPorts;
@@ -1739,7 +1760,7 @@ export interface PolicyTls {
 	 */
 	mode?: ("metadata" | "intercept") | null;
 	/**
-	 * Server name (SNI) that the client sends.
+	 * Server name (SNI) that the client sends. A client can send any name to any address, so an allow rule also needs hosts or a destination.
 	 */
 	sni?: PolicyTlsName | null;
 	/**
@@ -1954,7 +1975,8 @@ export interface PolicyRegexes {
 }
 export interface PolicyHttpHeaders {
 	require_present?: PolicyNames2;
-	deny_present?: PolicyNames3;
+	require_absent?: PolicyNames3;
+	deny_present?: PolicyNames4;
 	/**
 	 * Each header must have one of the listed values.
 	 */
@@ -1975,6 +1997,7 @@ export interface PolicyHttpHeaders {
 		  }
 		| PolicyNames2
 		| PolicyNames3
+		| PolicyNames4
 		| PolicyValues
 		| null
 		| PolicyRegexes
@@ -2407,6 +2430,10 @@ export interface PerformanceModeUpdate {
 }
 export interface Policy {
 	/**
+	 * Version of the policy language. A document that has this key never keeps the meanings of version 1. It is not stored.
+	 */
+	language?: number | null;
+	/**
 	 * Action for traffic that no group decides. If omitted, the default is written into the stored policy.
 	 */
 	default_policy?: PolicyAction | null;
@@ -2455,8 +2482,9 @@ export interface Policy {
 		| {
 				[k: string]: unknown;
 		  }
-		| PolicyAction
+		| number
 		| null
+		| PolicyAction
 		| "strict"
 		| "loose"
 		| "packet"
@@ -2589,7 +2617,7 @@ export interface PolicyEdit {
 	/**
 	 * of set
 	 */
-	value?: string | string[];
+	value?: string | string[] | boolean;
 	/**
 	 * of move: the path of the item that is then evaluated next
 	 */
@@ -2682,7 +2710,7 @@ export interface PolicyMatch1 {
 	 */
 	dns_hostname?: string | null;
 	/**
-	 * IP protocol, or a list such as tcp, udp]. ESP and GRE pass only by a rule that names them. Without types and codes, icmp matches types 0, 3 and 11 with codes 0 and 4, which excludes ping; icmpv6 matches all types, and so does icmp in a list with other protocols.
+	 * IP protocol, or a list such as tcp, udp]. ESP and GRE pass only by a rule that names them. Without types and codes, a deny of icmp matches all types. An allow matches types 0, 3 and 11 with codes 0 and 4, which excludes ping. icmpv6 matches all types, and so does icmp in a list with other protocols.
 	 */
 	proto?: (string | number | [string | number, ...(string | number)[]]) | null;
 	src_ports?: PolicyPorts;

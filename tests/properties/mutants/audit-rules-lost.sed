@@ -1,2 +1,2 @@
 # classifier/diagram_slices.cpp: audit rules behind the deciding entry are forgotten
-s/const bool is_wanted = !decided || .*/const bool is_wanted = !decided;/
+s/if (may_decide || (entry.in_audit_pass && !audited))/if (!decided)/

@@ -36,6 +36,9 @@ struct PolicyRecord {
 	std::string rollout = {};            // PolicyWrite::rollout
 	PolicyDelta delta = {};
 	std::string yaml = {}; // the document as it was written, in UTF-8; empty if that is not known
+	// The version of the policy language in which it is stored. `document` is always in the newest.
+	std::uint32_t language = 2;
+	bool has_conversions = false; // `document` has keys that the converter wrote
 
 	bool operator==(const PolicyRecord &) const = default;
 };

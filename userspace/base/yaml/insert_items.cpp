@@ -1,4 +1,4 @@
-// Inserts list items into a YAML text, in the style and at the indentation of their neighbours.
+// Inserts list items and keys into a YAML text, in the style and at the indentation of their neighbours.
 #include "base/yaml/paths.h"
 
 #include "base/text.h"
@@ -13,9 +13,9 @@ namespace {
 
 using Items = std::vector<std::string>;
 
-class ListEditor {
+class TextEditor {
 public:
-	explicit ListEditor(std::string_view original)
+	explicit TextEditor(std::string_view original)
 	    : newline_(original.find("\r\n") == std::string_view::npos ? "\n" : "\r\n"),
 	      text_(text(original, original.ends_with('\n') ? "" : newline_)), parser_(text_)
 	{
@@ -30,11 +30,7 @@ public:
 			for (const std::string &path :
 			     {insertion.owner, list_path(insertion), item_path(insertion)})
 				nodes_[path];
-		const auto read = visit_paths(parser_, path_depth_count, [this](const PathNode &node) {
-			if (const auto wanted = nodes_.find(node.path); wanted != nodes_.end())
-				wanted->second = node;
-		});
-		if (!read)
+		if (const auto read = find_nodes(path_depth_count); !read)
 			return tl::unexpected(read.error());
 		// Where a nested list ends together with its parent, its items must come first.
 		std::vector<Insertion> ordered = insertions;
@@ -44,6 +40,70 @@ public:
 			if (!insertion.items.empty() && !insert(insertion))
 				return fail(ErrorKind::conflict,
 					    list_path(insertion) + " comes from an alias");
+		return edited_text();
+	}
+
+	Result<std::string> run(const std::vector<KeyEdit> &edits)
+	{
+		const auto path_of = [](const KeyEdit &edit) {
+			return text(edit.owner, edit.owner.empty() || edit.old_key.empty() ? "" : ".",
+				    edit.old_key);
+		};
+		for (const KeyEdit &edit : edits)
+			nodes_[path_of(edit)];
+		if (const auto read = find_nodes(shallow_depth_count); !read)
+			return tl::unexpected(read.error());
+		for (const KeyEdit &edit : edits) {
+			const auto &node = nodes_[path_of(edit)];
+			if (!node || (edit.old_key.empty() && node->type != Event::Type::mapping))
+				return fail(ErrorKind::conflict, path_of(edit) + " comes from an alias");
+			if (edit.old_key.empty())
+				add_key(*node, text(edit.key, ": ", edit.value));
+			else if (edit.key.empty())
+				remove_key(*node);
+			else
+				edits_[text_.find(edit.old_key, offset_of(node->key))] = {
+					edit.key, edit.old_key.size()};
+		}
+		return edited_text();
+	}
+
+private:
+	static constexpr std::size_t path_depth_count = 4;
+
+	Result<> find_nodes(std::size_t depth)
+	{
+		return visit_paths(parser_, depth, [this](const PathNode &node) {
+			if (const auto wanted = nodes_.find(node.path); wanted != nodes_.end())
+				wanted->second = node;
+		});
+	}
+
+	// The first key of a block mapping is the only place that no value or comment reaches into.
+	void add_key(const PathNode &owner, const std::string &entry)
+	{
+		const bool is_flow = text_[offset_of(owner.end)] == '}';
+		edits_[offset_of(owner.first_child)].added +=
+			is_flow ? entry + ", "
+				: text(entry, newline_, std::string(owner.first_child.column, ' '));
+	}
+
+	// A key that has its own line takes the line with it. Otherwise the next token moves to its place.
+	void remove_key(const PathNode &node)
+	{
+		std::size_t start = offset_of(node.key),
+			    end = text_.find_first_not_of(" ,", offset_of(node.start) + node.size);
+		const std::size_t indent = start - node.key.column;
+		if (text_.compare(end, newline_.size(), newline_) == 0) {
+			const bool has_line = text_.find_first_not_of(' ', indent) == start;
+			start = has_line ? indent : start;
+			end = has_line ? end + newline_.size() : text_.find_first_not_of(" \r\n", end);
+		}
+		edits_[start].removed_bytes = std::min(end, text_.size()) - start;
+	}
+
+	[[nodiscard]] std::string edited_text() const
+	{
 		std::string result;
 		std::size_t copied = 0;
 		for (const auto &[offset, edit] : edits_) {
@@ -52,9 +112,6 @@ public:
 		}
 		return result + text_.substr(copied);
 	}
-
-private:
-	static constexpr std::size_t path_depth_count = 4;
 
 	struct Edit {
 		std::string added;
@@ -193,7 +250,12 @@ private:
 
 Result<std::string> insert_items(std::string_view text, const std::vector<Insertion> &insertions)
 {
-	return ListEditor(text).run(insertions);
+	return TextEditor(text).run(insertions);
+}
+
+Result<std::string> edit_keys(std::string_view text, const std::vector<KeyEdit> &edits)
+{
+	return edits.empty() ? std::string(text) : TextEditor(text).run(edits);
 }
 
 } // namespace neuwerk::yaml

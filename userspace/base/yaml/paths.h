@@ -34,4 +34,14 @@ struct Insertion {
 [[nodiscard]] Result<std::string> insert_items(std::string_view text,
 					       const std::vector<Insertion> &insertions);
 
+// Adds a key to a mapping, renames one, or removes one that has a plain scalar.
+struct KeyEdit {
+	std::string owner, key;   // An empty key removes `old_key`.
+	std::string value = {};   // on one line, in flow style
+	std::string old_key = {}; // If set, the key keeps its value.
+};
+
+// Keeps the comments and the layout. The caller must check the result, as above.
+[[nodiscard]] Result<std::string> edit_keys(std::string_view text, const std::vector<KeyEdit> &edits);
+
 } // namespace neuwerk::yaml

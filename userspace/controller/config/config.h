@@ -30,7 +30,7 @@ struct PolicyConfig {
 	bool default_allow = false;    // what a document without default_policy means
 	std::vector<Network> internal; // empty: the connected networks of the inside ports
 	std::string file;              // empty: none
-	bool binds_strictly = false;   // what a document without match_dns_binding means
+	bool binds_strictly = true;    // what a document without match_dns_binding means
 	// The keys of dataplane.nat.groups. The source group at position i uses pool i + 1.
 	std::vector<std::string> nat_groups = {};
 

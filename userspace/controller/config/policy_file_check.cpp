@@ -39,9 +39,14 @@ Result<std::vector<std::string>> check_policy_file(Files &files, const Config &c
 		return warnings;
 	}
 	const auto accepted = policy::accept(*document, policy::syntax_of(*document),
-					     {.binds_strictly = config.policy.binds_strictly});
+					     {.binds_strictly = config.policy.binds_strictly,
+					      .conversion = policy::Conversion::disable_misleading});
 	if (!accepted)
 		return fail(ErrorKind::invalid_argument, text(path, ": ", accepted.error().what));
+	if (accepted->is_converted)
+		if (const auto as_new = policy::accept(*document, policy::syntax_of(*document), {}); !as_new)
+			warnings.push_back(text(path, ": ", as_new.error().what,
+						"; an edited file with this rule will be refused"));
 	for (const policy::Warning &warning : accepted->warnings)
 		warnings.push_back(text(path, ": ", warning.path, ": ", warning.what));
 	return warnings;

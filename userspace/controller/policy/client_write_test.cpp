@@ -133,17 +133,21 @@ TEST_CASE_FIXTURE(ControllerFixture, "policy.dns_binding changes new documents, 
 	constexpr std::string_view loose =
 		R"({"source_groups":[{"id":"g","mode":"enforce","sources":{"ips":["10.0.0.5"]},"rules":[)"
 		R"({"id":"r","action":"allow","match":{"dns_hostname":"^a$","dst_cidrs":["0.0.0.0/0"]}}]}]})";
-	start();
+	Config config = two_arm();
+	config.policy.binds_strictly = false;
+	start(config);
 	REQUIRE(write(loose));
-	Config strict = two_arm();
-	strict.policy.binds_strictly = true;
-	restart(strict);
+	restart();
 	CHECK(is_open());
 	REQUIRE(control->write({.document = R"({"action":"deny","match":{"proto":47}})",
 				.target = api::RuleTarget{"g", "gre"}}));
 	CHECK(is_open());
-	REQUIRE(write(loose));
+	PolicyWrite by_hand{.document = loose, .author = "alice", .message = ""};
+	by_hand.is_by_hand = true; // A program's document would keep the keys that it omits.
+	REQUIRE(control->write(by_hand));
 	CHECK_FALSE(is_open());
 	REQUIRE(control->roll_back(1, "alice", "", ""));
 	CHECK(is_open());
+	REQUIRE(control->write(by_hand)); // No release has converted it, so it need not have changed.
+	CHECK_FALSE(is_open());
 }

@@ -152,6 +152,10 @@ public:
 	{
 		return !has_older_member && level <= members_level;
 	}
+	bool takes_newest_language() const override
+	{
+		return takes_level(state::policy_language_version);
+	}
 	bool takes_edits() const override
 	{
 		return false;

@@ -2,6 +2,7 @@
 #include "controller/policy/fixable_warnings.h"
 
 #include "base/text.h"
+#include "policy/conversion.h"
 #include "policy/dns/review.h"
 #include "policy/effect/effect.h"
 
@@ -55,6 +56,25 @@ void add_inbound_move(const std::vector<model::InboundRule> &rules, std::vector<
 								     text("inbound[", to, ']'), allow->id));
 }
 
+void add_converted_openings(const model::Policy &policy, std::vector<FixableWarning> &warnings)
+{
+	using policy::effect::Edit;
+	for (policy::Opening &opening : policy::converted_openings(policy)) {
+		const std::string rule = policy::effect::rule_path(opening.group, opening.rule);
+		const std::string path = text(rule, '.', opening.key.empty() ? "match" : opening.key);
+		FixableWarning &warning =
+			warnings.emplace_back(FixableWarning{{path, std::move(opening.what)}});
+		if (opening.key.empty())
+			continue;
+		Edit closing{Edit::Kind::set, path};
+		std::visit([&](const auto &value) { closing.value = value; }, opening.closing_value);
+		warning.fixes = {{"Close the opening", {std::move(closing)}},
+				 {"Keep it, and end this warning",
+				  {{Edit::Kind::remove, text(rule, '.', policy::conversion_note)}},
+				  false}};
+	}
+}
+
 } // namespace
 
 std::vector<FixableWarning> fixable_warnings(const model::Policy &policy,
@@ -76,6 +96,7 @@ std::vector<FixableWarning> fixable_warnings(const model::Policy &policy,
 	add_inbound_move(policy.inbound, warnings);
 	add_unexplained(policy::unreached(policy, compiled), warnings);
 	std::ranges::move(of_names, std::back_inserter(warnings));
+	add_converted_openings(policy, warnings);
 	return warnings;
 }
 

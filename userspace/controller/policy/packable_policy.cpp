@@ -22,12 +22,12 @@ constexpr std::uint8_t long_count = 255; // The count itself follows this byte.
 void visit_fields(auto &rule, auto &visit)
 {
 	auto &[id, priority, action, mode, match, is_strict, priority_is_place, expires_s, rejects,
-	       has_written_names] = rule;
+	       has_written_names, allows, is_converted] = rule;
 	auto &[destinations, dns_hostname, protocol, source_ports, destination_ports, icmp_types, icmp_codes,
 	       tls, hosts, more_protocols, sets, address_set, is_internal, is_asymmetric] = match;
 	const auto visit_all = [&](auto &...fields) { (visit(fields), ...); };
 	visit_all(id, priority, action, mode, is_strict, priority_is_place, expires_s, rejects,
-		  has_written_names);
+		  has_written_names, allows, is_converted);
 	visit_all(destinations, dns_hostname, protocol, source_ports, destination_ports, icmp_types,
 		  icmp_codes, tls, hosts, more_protocols, sets, address_set, is_internal, is_asymmetric);
 }

@@ -3,6 +3,8 @@
 
 #include "base/heap.h"
 #include "api/handling/services.h"
+#include "controller/policy/interpretation.h"
+#include "policy/conversion.h"
 
 #include <boost/json.hpp>
 
@@ -66,14 +68,18 @@ Result<std::string> Policies::with_defaults(std::string document)
 	const auto config = loop_.call([&]() -> Result<PolicyConfig> { return controller_.config().policy; });
 	if (!config)
 		return tl::unexpected(config.error());
-	if (!config->default_allow && !config->binds_strictly)
+	const PolicyRepository *records = repository_;
+	const PolicyRecord current =
+		records ? records->head().value_or(PolicyState()).record : PolicyRecord();
+	if (!config->default_allow && config->binds_strictly && !current.has_conversions &&
+	    current.language == policy::language_version)
 		return document;
-	return policy::accept(document, policy::syntax_of(document),
-			      {.default_if_absent =
-				       config->default_allow ? model::Action::allow : model::Action::deny,
-			       .writer = policy::Writer::record,
-			       .binds_strictly = config->binds_strictly})
-		.map([](policy::Accepted &&accepted) { return std::move(accepted.stored); });
+	const policy::Terms terms{.default_if_absent =
+					  config->default_allow ? model::Action::allow : model::Action::deny,
+				  .writer = policy::Writer::record,
+				  .binds_strictly = config->binds_strictly};
+	return interpret(document, policy::syntax_of(document), terms, current, records)
+		.map([](Interpreted &&accepted) { return std::move(accepted.stored); });
 }
 
 template <typename Task>

@@ -6,6 +6,7 @@
 #include "base/timestamps.h"
 #include "controller/config/balancer_addresses.h"
 #include "controller/policy/effective_policy.h"
+#include "policy/conversion.h"
 
 #include <utility>
 
@@ -304,6 +305,9 @@ Result<> PolicyActivator::swap_policy(model::Policy effective, const policy::Com
 {
 	if (auto swapped = swap_banks(&effective, compiled, generation, std::move(origin)); !swapped)
 		return swapped;
+	converted_openings_.clear();
+	for (policy::Opening &opening : policy::converted_openings(effective))
+		converted_openings_.push_back(std::move(opening.what));
 	enforced_.emplace(std::move(effective));
 	enforced_tables_.emplace(compiled);
 	return {};

@@ -106,6 +106,10 @@ public:
 	{
 		return enforced_tables_;
 	}
+	[[nodiscard]] const std::vector<std::string> &converted_openings() const
+	{
+		return converted_openings_;
+	}
 	[[nodiscard]] std::uint64_t enforced_revision() const
 	{
 		return enforced_revision_;
@@ -144,6 +148,7 @@ private:
 	std::uint64_t fill_count_ = 0;
 	std::optional<PackablePolicy> enforced_;
 	std::optional<policy::Editor> enforced_tables_;
+	std::vector<std::string> converted_openings_; // of the enforced policy
 	std::uint64_t enforced_revision_ = 0;
 	std::optional<std::int64_t> enforced_since_ms_;
 	std::optional<Activation> pending_;

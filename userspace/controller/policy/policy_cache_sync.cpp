@@ -4,6 +4,7 @@
 #include "base/crypto/crypto.h"
 #include "base/log.h"
 #include "controller/policy/effective_policy.h"
+#include "policy/conversion.h"
 
 namespace neuwerk::daemon {
 
@@ -14,7 +15,7 @@ void PolicyCacheSync::restore()
 	const auto pinned_origin = deps_.copy.take_mark(pinned);
 	if (is_copy_stale)
 		return; // The last process ended between a swap and its copy.
-	const auto copy = deps_.copy.load();
+	auto copy = deps_.copy.load();
 	if (!copy) {
 		log::error(text("policy copy: ", copy.error().what,
 				"; the pinned policy stays active until the records are read"));
@@ -22,6 +23,7 @@ void PolicyCacheSync::restore()
 	}
 	if (!*copy)
 		return;
+	**copy = policy::from_stored(std::move(**copy));
 	auto policy = policy::parse(**copy, policy::Syntax::json);
 	const auto published = policy ? activator_.reconfigure(std::move(*policy), compiler_.config.policy)
 				      : tl::unexpected(policy.error());
@@ -45,7 +47,12 @@ void PolicyCacheSync::restore()
 bool PolicyCacheSync::has_restored_current() const
 {
 	const auto copy = document_of_effect(current_.state.record, compiler_.config.policy);
-	return copy && crypto::sha256(*copy) == restored_hash_;
+	const auto is_restored = [&](const std::string &text) {
+		return crypto::sha256(text) == restored_hash_;
+	};
+	return copy &&
+	       (is_restored(*copy) ||
+		is_restored(policy::from_stored(policy::to_stored(*copy, current_.state.record.language))));
 }
 
 void PolicyCacheSync::limit_to_active_generation()
@@ -81,7 +88,8 @@ std::function<Result<>()> PolicyCacheSync::write_task() const
 		const auto copy = is_verbatim ? Result<std::string>() : document_of_effect(whole, config);
 		auto done = copy ? repository->make_durable() : tl::unexpected(copy.error());
 		if (done)
-			done = deps.copy.replace(is_verbatim ? whole.document : *copy);
+			done = deps.copy.replace(
+				policy::to_stored(is_verbatim ? whole.document : *copy, whole.language));
 		if (done)
 			done = deps.copy.mark(generation, deps.generations.origin(generation));
 		return done;

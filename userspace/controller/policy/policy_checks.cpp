@@ -32,8 +32,7 @@ std::vector<policy::Warning> expired_rules(const model::Policy &policy,
 }
 
 // What the members below a feature level would do, from level 3 on.
-constexpr std::array risks{"they do not know hosts, lists in proto, hostnames in tests, or dns_order (which "
-			   "policy.dns_binding sets)",
+constexpr std::array risks{"they do not know hosts, lists in proto, or hostnames in tests",
 			   "they do not know sets, expires, threat_action or Kubernetes sources",
 			   "they do not know reject, inbound, match.internal, ESP or GRE",
 			   "they do not know any_resolver",

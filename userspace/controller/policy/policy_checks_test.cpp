@@ -55,7 +55,6 @@ TEST_CASE_FIXTURE(ControllerFixture, "each key and value needs exactly its featu
 	};
 	const std::string to_port = R"("proto":"tcp","dport":80,)", to_server = R"("to":"192.0.2.1",)";
 	const std::vector<std::pair<std::uint32_t, std::string>> cases{
-		{state::policy_hosts_version, R"({"dns_order":"packet"})"},
 		{state::policy_hosts_version, in_match(R"("hosts":["example.com"])")},
 		{state::policy_hosts_version, in_match(R"("proto":["tcp","udp"])")},
 		{state::policy_hosts_version, in_test(to_port + R"("to":"example.com","expect":"deny")")},

@@ -76,6 +76,22 @@ void PolicyComponent::stop()
 	controller_.finish_copy();
 }
 
+void PolicyComponent::add_checks(Checks &checks) const
+{
+	constexpr std::size_t shown_limit_count = 20;
+	const std::vector<std::string> &openings = controller_.converted_openings();
+	std::string detail;
+	for (const std::string &opening :
+	     std::span(openings).first(std::min(openings.size(), shown_limit_count)))
+		detail += text(detail.empty() ? "" : "; ", opening);
+	if (openings.size() > shown_limit_count)
+		detail += text("; and ", openings.size() - shown_limit_count,
+			       " more: `neuwerkctl policy get | neuwerkctl policy validate -` lists all");
+	if (!openings.empty())
+		checks.push_back(
+			{.name = "policy_converted", .ok = true, .detail = detail, .is_warning = true});
+}
+
 void PolicyComponent::add_support_files(std::vector<SupportFile> &files)
 {
 	files.push_back({"system/http/policy-status.json", [this] { return policies_.policy_status(); }});

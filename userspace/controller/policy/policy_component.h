@@ -16,6 +16,7 @@ public:
 
 	Result<> start(Phase phase) override;
 	void stop() override;
+	void add_checks(Checks &checks) const override;
 	void add_support_files(std::vector<SupportFile> &files) override;
 
 	// From here on the store decides the policy. `leads` says whether this node may start a write.

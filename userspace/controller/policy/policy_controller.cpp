@@ -5,6 +5,7 @@
 #include "base/heap.h"
 #include "base/log.h"
 #include "controller/policy/effective_policy.h"
+#include "policy/conversion.h"
 #include "policy/transfer.h"
 
 #include <utility>
@@ -151,9 +152,13 @@ Result<> PolicyController::adopt(PolicyRecord record, const Tables &tables)
 {
 	const LargeWork work(record.document.size());
 	const bool is_boot_policy = record.revision == 0;
+	if (!is_boot_policy)
+		record.document = policy::from_stored(std::move(record.document));
 	auto accepted =
 		policy::accept(record.document, policy::syntax_of(record.document),
-			       {.writer = is_boot_policy ? policy::Writer::person : policy::Writer::client});
+			       {.writer = is_boot_policy ? policy::Writer::person : policy::Writer::client,
+				.conversion = is_boot_policy ? policy::Conversion::disable_misleading
+							     : policy::Conversion::none});
 	if (!accepted)
 		return tl::unexpected(accepted.error());
 	if (auto arrived = compiler_.sets.check_lists(accepted->policy); !arrived)
@@ -161,7 +166,7 @@ Result<> PolicyController::adopt(PolicyRecord record, const Tables &tables)
 	// The tables of a control plane lack the source ranges of NAT groups.
 	const bool fits = tables.format == tables_format() && compiler_.config.policy.nat_groups.empty();
 	auto compiled = policy::import_tables(accepted->policy, fits ? std::string_view(tables.bytes) : "",
-					      compiler_.budget());
+					      compiler_.budget(), compiler_.resolvers);
 	const bool is_imported = compiled.has_value();
 	if (!is_imported)
 		compiled = compiler_.compile(accepted->policy);

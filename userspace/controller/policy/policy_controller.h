@@ -116,7 +116,7 @@ public:
 	[[nodiscard]] Result<PolicyReview> validate(std::string_view document, policy::Syntax syntax,
 						    bool is_by_hand = false) const
 	{
-		return review_policy(compiler_, document, syntax, is_by_hand);
+		return review_policy(compiler_, current_, document, syntax, is_by_hand);
 	}
 	// Returns the document that write() would store, or the error that write() would find in it.
 	[[nodiscard]] Result<std::string> accept(const PolicyWrite &write) const;
@@ -147,6 +147,11 @@ public:
 	[[nodiscard]] std::optional<policy::CompiledPolicy> enforced_tables() const
 	{
 		return activator_.tables() ? std::optional(activator_.tables()->compiled()) : std::nullopt;
+	}
+	// Describes the traffic that the enforced policy allows only because of converted keys.
+	[[nodiscard]] const std::vector<std::string> &converted_openings() const
+	{
+		return activator_.converted_openings();
 	}
 	[[nodiscard]] std::size_t rule_count() const
 	{

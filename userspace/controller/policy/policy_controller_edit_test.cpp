@@ -85,7 +85,7 @@ TEST_CASE_FIXTURE(Edits, "a policy stays enforced and editable after a large suc
 	const std::string pad = text(R"("x-pad":")", std::string(4 << 20, 'x'), R"(",)");
 	REQUIRE(write(large_policy(pad)));
 	pass(1);
-	CHECK(copy->load().value() == records.at(2).value().document);
+	CHECK(copy->load().value() == policy::to_stored(records.at(2).value().document));
 	CHECK_FALSE(write(large_policy(pad + R"("unknown":1,)")));
 	CHECK(control->rule_count() == 700);
 	const auto edited = set("r5", allowing);
@@ -151,7 +151,7 @@ TEST_CASE_FIXTURE(Edits, "an edit is cached, enforced after a restart, and recom
 {
 	REQUIRE(set("x", allowing));
 	pass(1);
-	CHECK(files.read(copy_path).value() == records.at(2).value().document);
+	CHECK(files.read(copy_path).value() == policy::to_stored(records.at(2).value().document));
 	CHECK_FALSE(has_whole_tables());
 	pass(10);
 	CHECK((is_open() && has_whole_tables()));

@@ -4,6 +4,7 @@
 #include "base/timestamps.h"
 #include "controller/policy/fake_test_parts.h"
 #include "controller/policy/policy_controller.h"
+#include "policy/conversion.h"
 #include "store/identity/identity.h"
 
 #include <doctest/doctest.h>

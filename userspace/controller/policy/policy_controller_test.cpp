@@ -34,7 +34,7 @@ TEST_CASE_FIXTURE(ControllerFixture,
 	CHECK(repository.state.record.source == "init");
 	REQUIRE(write(deny_all));
 	control->tick();
-	CHECK(files.content.at(copy_path) == deny_all);
+	CHECK(files.content.at(copy_path) == policy::to_stored(deny_all));
 
 	restart(config);
 	CHECK(enforcer.current == 3); // one swap, although both the cache and the store have the policy
@@ -57,7 +57,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "the cached policy is enforced until the st
 	REQUIRE(control->open_repository(repository));
 	CHECK(verdict_of(inside, outside) == NW_VERDICT_handed_to_poller);
 	control->tick();
-	CHECK(files.content.at(copy_path) == allow_all);
+	CHECK(files.content.at(copy_path) == policy::to_stored(allow_all));
 }
 
 TEST_CASE_FIXTURE(ControllerFixture,
@@ -108,7 +108,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "the copy on disk is never ahead of the rec
 	CHECK(control->status().last_error == "the copy of the policy is out of date: fsync: broken");
 	repository.disk_fails = false;
 	pass(1);
-	CHECK(files.content.at(copy_path) == allow_all);
+	CHECK(files.content.at(copy_path) == policy::to_stored(allow_all));
 }
 
 TEST_CASE_FIXTURE(ControllerFixture, "the policy of a version without records becomes revision 1, once")
@@ -117,7 +117,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "the policy of a version without records be
 	start();
 	CHECK(repository.state.record.revision == 1);
 	CHECK(repository.state.record.source == "import");
-	CHECK(repository.state.record.document == allow_all);
+	CHECK(repository.state.record.document == policy::from_stored(allow_all));
 	restart();
 	CHECK(repository.state.record.revision == 1);
 }
@@ -277,7 +277,7 @@ TEST_CASE_FIXTURE(ControllerFixture,
 	CHECK_FALSE(control->status().pending);
 	CHECK(control->status().enforced_revision == 1);
 	CHECK(verdict_of(inside, outside) == NW_VERDICT_handed_to_poller);
-	CHECK(files.content.at(copy_path) == allow_all);
+	CHECK(files.content.at(copy_path) == policy::to_stored(allow_all));
 }
 
 TEST_CASE_FIXTURE(ControllerFixture, "a write that requires activation returns an error, but stays committed")
@@ -316,7 +316,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "a copy that cannot be written is tried aga
 	files.disk_is_full = false;
 	clock.advance(PolicyController::first_retry);
 	control->tick();
-	CHECK(files.content.at(copy_path) == allow_all);
+	CHECK(files.content.at(copy_path) == policy::to_stored(allow_all));
 }
 
 TEST_CASE_FIXTURE(ControllerFixture, "a likely mistake causes a warning, and an unknown key is refused")
@@ -485,7 +485,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "what another node wrote is enforced here, 
 	control->repository_changed();
 	CHECK(enforcer.current == generation);
 	control->tick();
-	CHECK(files.content.at(copy_path) == allow_all);
+	CHECK(files.content.at(copy_path) == policy::to_stored(allow_all));
 }
 
 TEST_CASE_FIXTURE(ControllerFixture, "the notification of a node's own write causes no second swap")

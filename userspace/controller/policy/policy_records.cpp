@@ -4,6 +4,7 @@
 #include "base/address.h"
 #include "base/json_fields.h"
 #include "base/text.h"
+#include "policy/conversion.h"
 #include "store/state/feature_level.h"
 #include "store/records/records.h"
 #include "store/state/session.h"
@@ -64,6 +65,10 @@ std::string to_json(const PolicyRecord &record)
 		{"confirm_time", record.confirm_time},
 		{"rollout", record.rollout},
 	};
+	if (record.language != 1)
+		object["language"] = record.language;
+	if (record.has_conversions)
+		object["has_conversions"] = true;
 	if (const api::PolicyDelta &delta = record.delta; delta.base != 0)
 		object["delta"] = {{"base", delta.base}, {"bytes", delta.bytes}, {"values", delta.values}};
 	return json::serialize(object);
@@ -107,6 +112,9 @@ Result<PolicyRecord> record_of(const std::string &key, std::string_view value)
 				    .rollout = text_or_none(object, "rollout")};
 		if (!object.at("name").is_null())
 			record.name = text_at(object, "name");
+		const json::value *language = object.if_contains("language");
+		record.language = language ? language->to_number<std::uint32_t>() : 1;
+		record.has_conversions = object.contains("has_conversions");
 		if (const json::value *delta = object.if_contains("delta"))
 			record.delta = {delta->at("base").to_number<std::uint64_t>(),
 					delta->at("bytes").to_number<std::uint64_t>(),
@@ -138,6 +146,14 @@ std::string to_json(const Confirmation &confirmation)
 					    {"deadline_ms", confirmation.deadline_ms}});
 }
 
+PolicyRecord converted(PolicyRecord record)
+{
+	record.document = policy::from_stored(std::move(record.document));
+	if (record.language == 1)
+		record.yaml = policy::yaml_with_conversions(record.yaml, record.document);
+	return record;
+}
+
 } // namespace
 
 std::string numbered(std::string_view prefix, std::uint64_t revision)
@@ -157,6 +173,8 @@ Result<PolicyState> PolicyRecords::read() const
 		const auto added = found->record.revision == 0 ? Result<>() : add_document(found->record);
 		if (store_.is_intercepted() && head().value_or(*found).version_key != found->version_key)
 			return std::nullopt;
+		if (added && found->record.revision != 0)
+			found->record = converted(std::move(found->record));
 		return added.map([&] { return std::optional(std::move(*found)); });
 	});
 }
@@ -259,6 +277,12 @@ bool PolicyRecords::takes_level(std::uint32_t level) const
 	return state::all_members_know(store_, level);
 }
 
+bool PolicyRecords::takes_newest_language() const
+{
+	return takes_level(state::policy_language_version) &&
+	       state::all_data_planes_know(store_, state::policy_language_version);
+}
+
 bool PolicyRecords::takes_edits() const
 {
 	// A leaderless cluster replicates whole documents, because the base of an edit may lose a conflict.
@@ -281,6 +305,11 @@ Result<std::vector<PolicyRecord>> PolicyRecords::history() const
 }
 
 Result<PolicyRecord> PolicyRecords::at(std::uint64_t revision) const
+{
+	return as_stored(revision).map(converted);
+}
+
+Result<PolicyRecord> PolicyRecords::as_stored(std::uint64_t revision) const
 {
 	const std::string key = numbered(history_prefix, revision);
 	const auto stored = store_.get(key);
@@ -341,7 +370,8 @@ PolicyRecords::changes(const PolicyState &before, const PolicyRecord &next,
 	};
 	// An initializer list would copy the document once more.
 	operations.push_back(next.delta.base == 0
-				     ? state::put(numbered(document_prefix, next.revision), next.document)
+				     ? state::put(numbered(document_prefix, next.revision),
+						  policy::to_stored(next.document, next.language))
 				     : state::put(numbered(edits_prefix(next.delta.base), next.revision),
 						  next.delta.edit));
 	if (!next.yaml.empty())

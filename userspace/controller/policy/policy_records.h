@@ -32,8 +32,11 @@ public:
 								  std::uint64_t after) const override;
 	[[nodiscard]] bool takes_edits() const override;
 	[[nodiscard]] bool takes_level(std::uint32_t level) const override;
+	[[nodiscard]] bool takes_newest_language() const override;
 	[[nodiscard]] Result<std::vector<PolicyRecord>> history() const override;
 	[[nodiscard]] Result<PolicyRecord> at(std::uint64_t revision) const override;
+	// Like at(), but the document and its YAML are not converted (policy/conversion.h).
+	[[nodiscard]] Result<PolicyRecord> as_stored(std::uint64_t revision) const;
 	[[nodiscard]] Result<> commit(const PolicyState &before, const PolicyRecord &next,
 				      const std::optional<Confirmation> &confirmation) override;
 	[[nodiscard]] Result<> make_durable() override;

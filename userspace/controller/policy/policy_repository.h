@@ -47,6 +47,8 @@ public:
 									  std::uint64_t after) const = 0;
 	[[nodiscard]] virtual bool takes_edits() const = 0; // commit() may be given a delta
 	[[nodiscard]] virtual bool takes_level(std::uint32_t level) const = 0;
+	// Whether all members and data planes read the newest version of the policy language.
+	[[nodiscard]] virtual bool takes_newest_language() const = 0;
 	// Newest first, without documents.
 	[[nodiscard]] virtual Result<std::vector<PolicyRecord>> history() const = 0;
 	// not_found: never written, or longer ago than history_limit_count revisions.

@@ -41,7 +41,7 @@ TEST_CASE_FIXTURE(ControllerFixture,
 	SUBCASE("over a restart")
 	{
 		pass(5);
-		CHECK(copy->load().value() == allow_all);
+		CHECK(copy->load().value() == policy::to_stored(allow_all));
 		restart(member);
 	}
 	SUBCASE("with its clock set back")

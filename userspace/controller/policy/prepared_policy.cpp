@@ -2,10 +2,13 @@
 #include "controller/policy/prepared_policy.h"
 
 #include "base/heap.h"
+#include "base/saved_text.h"
 #include "controller/policy/completed_document.h"
 #include "controller/policy/effective_policy.h"
 #include "controller/policy/failing_tests.h"
+#include "controller/policy/interpretation.h"
 #include "controller/policy/policy_checks.h"
+#include "policy/conversion.h"
 #include "policy/dns/connection.h"
 #include "policy/grant_sets.h"
 
@@ -44,14 +47,40 @@ PolicyTests failing_tests_of(const PolicyRecord &record, const PolicyRepository 
 		.value_or(PolicyTests());
 }
 
-policy::Terms parse_options(const PolicyWrite &write, const PolicyConfig &config)
+// Only the rule of a single-rule edit is new, and RuleEditor has checked it. A node that refused its first
+// file would forward nothing at all.
+policy::Conversion conversion_of(const PolicyWrite &write, const PolicyRecord &current)
+{
+	if (is_record(write) || write.target)
+		return policy::Conversion::none;
+	const bool is_loaded = write.source == "init" || write.source == "file" || write.source == "url";
+	return is_loaded && current.revision == 0 ? policy::Conversion::disable_misleading
+						  : policy::Conversion::refuse_misleading;
+}
+
+policy::Terms parse_options(const PolicyWrite &write, const PolicyConfig &config, const PolicyRecord &current)
 {
 	return {.default_if_absent = config.default_allow ? model::Action::allow : model::Action::deny,
 		.group_mode = write.default_group_mode.value_or(""),
 		.writer = is_record(write)         ? policy::Writer::record
 			  : is_from_program(write) ? policy::Writer::client
 						   : policy::Writer::person,
-		.binds_strictly = config.binds_strictly && !is_record(write) && !write.target};
+		.binds_strictly = config.binds_strictly || is_record(write) || write.target,
+		.conversion = conversion_of(write, current)};
+}
+
+// Empty for a generated document: JSON, one that is very large, or one that a legacy route completes. Older
+// members print the text of a revision in language 1, so it must not have the newer keys.
+std::string yaml_of(const PolicyWrite &write, const Interpreted &accepted)
+{
+	constexpr std::size_t limit_bytes = 4 << 20;
+	if (!write.is_yaml || write.default_group_mode || write.document.size() > limit_bytes)
+		return {};
+	std::string converted;
+	const std::string written(utf8_of(write.document, converted).value_or(""));
+	if (accepted.language != policy::language_version)
+		return accepted.has_new_keys ? policy::yaml_in_language_1(written) : written;
+	return accepted.is_converted ? policy::yaml_with_conversions(written, accepted.stored) : written;
 }
 
 void warn_of_disabled_features(PreparedPolicy &prepared, const Config &config)
@@ -87,9 +116,14 @@ Result<PreparedPolicy> prepare_policy(const PolicyCompiler &compiler, const Curr
 	const auto completed = is_from_program(write) && !write.target
 				       ? completed_document(write.document, current.state.record.document)
 				       : std::nullopt;
-	auto accepted = policy::accept(completed ? completed->json : write.document,
-				       write.is_yaml ? policy::Syntax::yaml : policy::Syntax::json,
-				       parse_options(write, config));
+	const std::string imported =
+		write.source == "import" ? policy::from_stored(std::string(write.document)) : "";
+	const PolicyRecord &record = current.state.record;
+	auto accepted = interpret(completed          ? completed->json
+				  : imported.empty() ? write.document
+						     : imported,
+				  write.is_yaml ? policy::Syntax::yaml : policy::Syntax::json,
+				  parse_options(write, config, record), record, current.repository);
 	if (!accepted)
 		return tl::unexpected(accepted.error());
 	give_back_if_large(write.document.size()); // the memory of the parse tree
@@ -110,15 +144,16 @@ Result<PreparedPolicy> prepare_policy(const PolicyCompiler &compiler, const Curr
 			       : PolicyTests();
 	};
 	// Failing tests come first, because a response carries only the first warnings.
-	auto warnings = inherits_tests(write, completed)
+	auto warnings = inherits_tests(write, completed) || accepted->is_unchanged || accepted->is_converted
 				? inherited_test_warnings(accepted->policy, *compiled)
 				: check_sent_tests(accepted->policy, *compiled, tolerated);
 	if (!warnings)
 		return tl::unexpected(warnings.error());
 	std::ranges::move(set_warnings, std::back_inserter(*warnings));
 	std::ranges::move(texts_of(accepted->warnings), std::back_inserter(*warnings));
-	PreparedPolicy prepared{std::move(accepted->policy), *compiled, std::move(accepted->stored),
-				std::move(*warnings)};
+	std::string yaml = yaml_of(write, *accepted);
+	PreparedPolicy prepared{std::move(accepted->policy), *compiled,          std::move(accepted->stored),
+				std::move(*warnings),        accepted->language, std::move(yaml)};
 	add_findings(prepared.warnings, prepared.effective, *compiled, compile_other, compiler);
 	warn_of_disabled_features(prepared, compiler.config);
 	if (write.mode == "enforce")
@@ -131,14 +166,19 @@ Result<PreparedPolicy> prepare_policy(const PolicyCompiler &compiler, const Curr
 	return prepared;
 }
 
-Result<PolicyReview> review_policy(const PolicyCompiler &compiler, std::string_view document,
-				   policy::Syntax syntax, bool is_by_hand)
+Result<PolicyReview> review_policy(const PolicyCompiler &compiler, const CurrentRevision &current,
+				   std::string_view document, policy::Syntax syntax, bool is_by_hand)
 {
 	const LargeWork work(document.size());
 	PolicyWrite write{.document = {}, .author = {}, .message = {}};
 	write.is_yaml = syntax == policy::Syntax::yaml;
 	write.is_by_hand = is_by_hand;
-	const auto accepted = policy::accept(document, syntax, parse_options(write, compiler.config.policy));
+	const PolicyRecord &record = current.state.record;
+	const auto accepted =
+		interpret(document, syntax, parse_options(write, compiler.config.policy, record), record,
+			  current.repository);
+	if (!accepted && accepted.error().kind == ErrorKind::conflict)
+		return PolicyReview{.warnings = {}, .not_enforceable = {accepted.error().what}};
 	if (!accepted)
 		return tl::unexpected(accepted.error());
 	PolicyReview review{.warnings = texts_of(accepted->warnings), .not_enforceable = {}};

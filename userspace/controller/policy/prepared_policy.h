@@ -14,6 +14,8 @@ struct PreparedPolicy {
 	policy::CompiledPolicy compiled;
 	std::string stored; // the normalised document
 	std::vector<std::string> warnings;
+	std::uint32_t language = 0; // in which it must be stored
+	std::string yaml = {};      // the text to store with it; empty if there is none
 };
 
 // A program sends only the keys that it supports. A document that a person wrote is complete.
@@ -24,7 +26,8 @@ struct PreparedPolicy {
 						    const CurrentRevision &current, const PolicyWrite &write,
 						    const PolicyConfig &config);
 // Lists compile errors and failing tests in the review, instead of failing.
-[[nodiscard]] Result<PolicyReview> review_policy(const PolicyCompiler &compiler, std::string_view document,
+[[nodiscard]] Result<PolicyReview> review_policy(const PolicyCompiler &compiler,
+						 const CurrentRevision &current, std::string_view document,
 						 policy::Syntax syntax, bool is_by_hand);
 
 } // namespace neuwerk::daemon

@@ -9,11 +9,12 @@
 #include "base/crypto/crypto.h"
 #include "base/heap.h"
 #include "base/log.h"
-#include "base/saved_text.h"
 #include "base/spelling.h"
 #include "base/timestamps.h"
 #include "controller/policy/completed_document.h"
 #include "controller/policy/failing_tests.h"
+#include "controller/policy/interpretation.h"
+#include "policy/conversion.h"
 #include "store/state/state.h"
 
 #include <algorithm>
@@ -29,14 +30,12 @@ constexpr std::string_view not_stored = "the policy was not stored and is not en
 constexpr std::string_view perhaps_stored = "it is not known yet whether the policy was stored; if it was, "
 					    "it will be enforced, and policy status shows it";
 
-// Empty for a generated document: JSON, one that is very large, or one that a legacy route completes.
-std::string yaml_of(const PolicyWrite &write)
+// Returns the YAML text as a reader of the repository gets it.
+std::string shown_yaml(const PolicyRecord &record)
 {
-	constexpr std::size_t limit_bytes = 4 << 20;
-	std::string converted;
-	if (!write.is_yaml || write.default_group_mode || write.document.size() > limit_bytes)
-		return {};
-	return std::string(utf8_of(write.document, converted).value_or(""));
+	return record.language == policy::language_version
+		       ? record.yaml
+		       : policy::yaml_with_conversions(record.yaml, record.document);
 }
 
 // Ignores case and surrounding blanks.
@@ -203,6 +202,8 @@ PolicyRecord RevisionWriter::successor(const PolicyWrite &write, std::string sto
 	next.revision = before.revision + 1;
 	next.name = write.name;
 	next.mode = write.mode;
+	next.language = language_after(before, current_.repository);
+	next.has_conversions = stored.empty() ? before.has_conversions : policy::has_conversions(stored);
 	next.document = std::move(stored);
 	next.author = write.author;
 	next.message = write.message;
@@ -245,8 +246,9 @@ Result<PolicyWritten> RevisionWriter::apply(const PolicyWrite &write, const Poli
 	if (!prepared)
 		return tl::unexpected(prepared.error());
 	PolicyRecord next = successor(write, std::move(prepared->stored));
+	next.language = prepared->language;
 	if (current_.repository->takes_level(state::policy_hosts_version))
-		next.yaml = yaml_of(write);
+		next.yaml = std::move(prepared->yaml);
 	const bool means_the_same = current_.state.record.revision != 0 &&
 				    current_.document.equals(next.document) &&
 				    next.mode == current_.state.record.mode;
@@ -257,6 +259,7 @@ Result<PolicyWritten> RevisionWriter::apply(const PolicyWrite &write, const Poli
 	// Only the YAML text has comments and the names of presets.
 	const bool may_change_text =
 		!next.yaml.empty() && next.yaml != current_.state.record.yaml &&
+		(!means_the_same || shown_yaml(next) != shown_yaml(current_.state.record)) &&
 		(next.yaml + current_.state.record.yaml).find_first_of("#@") != std::string::npos;
 	const bool is_same = means_the_same && !may_change_text && next.name == current_.state.record.name;
 	// The history must show which version of policy.url was loaded, even if the policy stays the same.
@@ -327,10 +330,10 @@ Result<> RevisionWriter::store_for_client(const PolicyRecord &next,
 bool RevisionWriter::is_stored(const PolicyRecord &record) const
 {
 	auto found = current_.repository->at(record.revision);
-	if (found && record.document.empty()) {
+	if (found && record.document.empty())
 		found->document.clear();
+	if (found && (record.document.empty() || record.language != policy::language_version))
 		found->yaml = record.yaml;
-	}
 	return found && *found == record;
 }
 
@@ -355,7 +358,8 @@ PolicyRecord RevisionWriter::restoring(const PolicyRecord &old, std::string auth
 	write.name = old.name;
 	write.mode = old.mode;
 	PolicyRecord next = successor(write, old.document);
-	next.yaml = old.yaml;
+	const bool has_newer_keys = next.language != policy::language_version && next.has_conversions;
+	next.yaml = has_newer_keys && !old.yaml.empty() ? policy::yaml_in_language_1(old.yaml) : old.yaml;
 	return next;
 }
 

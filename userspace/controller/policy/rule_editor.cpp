@@ -6,8 +6,8 @@
 #include "controller/policy/effective_policy.h"
 #include "controller/policy/failing_tests.h"
 #include "controller/policy/policy_checks.h"
+#include "policy/conversion.h"
 #include "policy/effect/effect.h"
-#include "policy/grant_sets.h"
 
 #include <algorithm>
 #include <utility>
@@ -32,6 +32,25 @@ bool means_the_same(const model::Policy &policy, const policy::RuleChange &chang
 {
 	const auto &[group, from, to] = change.places;
 	return from && from == to && policy.source_groups[group].rules[*from] == change.rule;
+}
+
+// Only a write of the whole document reports what changes for such a rule.
+bool replaces_converted_rule(const model::Policy &policy, const policy::RuleEdit &edit)
+{
+	const auto &[group, from, to] = edit.places;
+	return edit.rule.find(policy::conversion_note) != std::string::npos ||
+	       (from && policy.source_groups[group].rules[*from].is_converted.is_so);
+}
+
+// A single-rule edit returns only the warnings about failing tests and about its own rule.
+bool concerns_edit(const std::string &warning, const std::string &rule_path)
+{
+	return is_test_warning(warning) || warning.starts_with(rule_path + ".match.hosts: ") ||
+	       warning.starts_with(rule_path + ".match.dst_cidrs: ") ||
+	       warning.starts_with(rule_path + ".match.dst_sets: ") ||
+	       warning.starts_with(rule_path + ".match: the route ") ||
+	       warning.starts_with(rule_path + ".allow_") ||
+	       warning.starts_with(rule_path + ".match_dns_binding: ");
 }
 
 } // namespace
@@ -61,7 +80,9 @@ Result<PolicyWritten> RuleEditor::edit(const PolicyWrite &asked, const api::Rule
 	const policy::Warning hidden =
 		policy::unreached_warning(change.places.group, change.places.to.value_or(0), target.rule);
 
-	auto prepared = known ? prepare_edit(change) : fail(ErrorKind::unavailable, "not active");
+	auto prepared = known && !replaces_converted_rule(*known, change)
+				? prepare_edit(change)
+				: fail(ErrorKind::unavailable, "not active");
 	const auto is_supported = [&](const model::Rule &rule) {
 		return check_member_support(*current_.repository, {.source_groups = {{.rules = {rule}}}});
 	};
@@ -74,7 +95,6 @@ Result<PolicyWritten> RuleEditor::edit(const PolicyWrite &asked, const api::Rule
 			     : edit_document(write, change);
 	if (!written)
 		return written;
-	// Both paths return only the warnings about failing tests and about this rule.
 	for (const std::string &path : {policy::effect::group_path(change.places.group), hidden.path})
 		for (const std::string &warning : written->warnings)
 			if (change.places.to && warning.starts_with(path + ": ") &&
@@ -83,12 +103,8 @@ Result<PolicyWritten> RuleEditor::edit(const PolicyWrite &asked, const api::Rule
 	if (why_hidden.starts_with(
 		    hidden.what.substr(0, hidden.what.rfind(": ")))) // An edit of the tables knows no cause.
 		why_hidden = hidden.what;
-	std::erase_if(written->warnings, [&](const std::string &warning) {
-		return !is_test_warning(warning) && !warning.starts_with(hidden.path + ".match.hosts: ") &&
-		       !warning.starts_with(hidden.path + ".match.dst_cidrs: ") &&
-		       !warning.starts_with(hidden.path + ".match.dst_sets: ") &&
-		       !warning.starts_with(hidden.path + ".match: the route ");
-	});
+	std::erase_if(written->warnings,
+		      [&](const std::string &warning) { return !concerns_edit(warning, hidden.path); });
 	for (const policy::Warning &warning : accepted->warnings)
 		written->warnings.push_back(warning.path.starts_with("match")
 						    ? text(warning.path, ": ", warning.what)
@@ -106,10 +122,6 @@ Result<PolicyWritten> RuleEditor::edit_document(const PolicyWrite &write, const 
 		return tl::unexpected(document.error());
 	if (*document == current_.state.record.document && activator_.is_current() && !write.confirm_s)
 		return writer_.unchanged();
-	// Without its last hosts rule, the policy must not fall back to the first-group order.
-	if (activator_.enforced() && policy::has_packet_order(activator_.enforced()->get()) &&
-	    document->find(R"("dns_order":)") == std::string::npos)
-		document->insert(1, R"("dns_order":"packet",)");
 	const LargeWork work(document->size());
 	PolicyWrite whole = write;
 	whole.document = *document;
@@ -137,7 +149,7 @@ std::optional<api::PolicyDelta> RuleEditor::delta_of(const policy::RuleEdit &edi
 	const PolicyRecord &before = current_.state.record;
 	const std::uint64_t base = before.delta.base != 0 ? before.delta.base : before.revision;
 	if (base == 0 || before.revision - base >= PolicyRepository::edit_limit_count ||
-	    !current_.repository->takes_edits())
+	    before.language != policy::language_version || !current_.repository->takes_edits())
 		return std::nullopt;
 	auto size = current_.document.stored_size();
 	if (!size)
@@ -181,7 +193,8 @@ bool RuleEditor::activate_edit(PolicyActivator::FilledBank bank, PreparedEdit pr
 bool RuleEditor::replay_edits()
 {
 	const PolicyRecord &record = current_.state.record;
-	if (record.delta.base == 0 || activator_.enforced_revision() < record.delta.base ||
+	if (record.delta.base == 0 || record.language != policy::language_version ||
+	    activator_.enforced_revision() < record.delta.base ||
 	    activator_.enforced_revision() >= record.revision ||
 	    record.revision - activator_.enforced_revision() > replay_limit_count)
 		return false;

@@ -31,8 +31,7 @@ std::string config_of(const SetupWish &request, const HostAccess &access)
 	std::string config = "# All keys are described in: man neuwerk-config\nversion: 1\n";
 	if (!request.management.empty())
 		config += text("bootstrap: {management_interface: ", yaml_word(request.management), "}\n");
-	config += access.http_section + access.metrics_section +
-		  "policy:\n  dns_binding: strict\ndataplane:\n  ports:\n";
+	config += access.http_section + access.metrics_section + "dataplane:\n  ports:\n";
 	for (const auto &[name, side] : {std::pair(request.inside, "inside"), {request.outside, "outside"}})
 		config += text("    - {interface: ", yaml_word(name), ", side: ", side, ", mode: auto}\n");
 	return config + access.host_services;

@@ -93,6 +93,8 @@ nw_verdict Tracker::plan(Visit &visit, nw_flow_line &line)
 	if (!inspection)
 		return plan_name_check(
 			visit, nw_decision_of(memory_.config, passage.generation, passage.decision), line);
+	if (const nw_verdict denial = check_before_inspection(visit, line); denial != NW_UNDECIDED)
+		return denial;
 	if (begins_with_host_check(line, visit.passage))
 		line.kind = NW_LINE_BY_NAME | NW_LINE_AWAITS_HELLO | int{NW_LINE_CHECKS_HOST};
 	else

@@ -141,8 +141,9 @@ NW_ENV __u32 nw_env_first_match(__u32 first, __u32 granted, __u32 end, __u64 key
 NW_ENV bool nw_env_skips_tls(__u32 inspection)
 {
 	const neuwerk::dataplane::NameCondition *name = neuwerk::dataplane::environment->name;
-	return name && name->is_not_tls &&
-	       (inspection & (NW_INSPECT_ONLY_TLS | NW_INSPECT_PROXY)) == NW_INSPECT_ONLY_TLS;
+	return name && (name->hopes_for_tls_allow ||
+			(name->is_not_tls &&
+			 (inspection & (NW_INSPECT_ONLY_TLS | NW_INSPECT_PROXY)) == NW_INSPECT_ONLY_TLS));
 }
 
 NW_ENV struct nw_flow_line *nw_env_flow_line(__u32 index)

@@ -15,9 +15,13 @@ namespace neuwerk::dataplane {
 class NameCondition {
 public:
 	enum class Kind {
-		pending,    // Grants count as in XDP, and every rule that needs only a name may match.
-		nameless,   // Grants count as in XDP, and a deny by name matches all addresses of its names.
+		pending,  // Grants count as in XDP, and every rule that needs only a name may match.
+		nameless, // Grants count as in XDP, and a deny by name matches all addresses of its names.
+		// A ClientHello on port 443 without a name: as `nameless`, but an allow by name must admit
+		// it.
+		nameless_hello,
 		named,      // An allow needs a grant and must cover the name. A deny needs only the name.
+		tunnelled,  // As `named`, for the name in a CONNECT whose ClientHello is a `nameless_hello`.
 		unlisted,   // Grants count as in XDP, and only a deny of every name matches.
 		unreadable, // No allow by name matches, and every deny by name does.
 	};
@@ -27,6 +31,10 @@ public:
 
 	bool binds_loose_set = false; // Loose grants, too, must have been answered for the name.
 	bool is_not_tls = false;      // Rules on the TLS handshake do not match.
+	// TLS rules that deny do not match, and those that allow match every handshake.
+	bool hopes_for_tls_allow = false;
+	// The first rule that covers the name and only reports. first_match() sets it.
+	mutable const nw_decision *reporter = nullptr;
 
 	// bpf/grants.h calls these two.
 	[[nodiscard]] bool takes_grant(std::uint64_t word, std::uint32_t first_slot) const;
@@ -43,13 +51,16 @@ private:
 	[[nodiscard]] bool denies(const nw_decision &decision, std::uint64_t word,
 				  std::uint32_t first_slot) const;
 	[[nodiscard]] bool covers(std::uint64_t word) const;
+	[[nodiscard]] bool needs_server_name(const nw_decision &decision) const;
+	[[nodiscard]] bool skips(const nw_decision &decision, std::uint64_t word,
+				 std::uint32_t first_slot) const;
 	[[nodiscard]] bool has_word(std::uint64_t word, std::uint32_t first_slot) const;
 
 	const DataplaneMemory &memory_;
 	Kind kind_;
-	bool has_denials_, has_any_resolver_;
+	bool lacks_server_name_, has_denials_, has_any_resolver_;
 	std::uint64_t hash_ = 0;
-	std::vector<std::uint32_t> covering_; // group << 16 | grant set
+	std::vector<std::uint32_t> covering_, admitting_nameless_; // group << 16 | grant set
 };
 
 // Applies the same condition to single decisions, for the proxy.
@@ -62,9 +73,18 @@ public:
 	// Returns whether the hostnames of a decision with a grant set match.
 	[[nodiscard]] bool fits(const nw_decision &decision) const;
 	[[nodiscard]] bool covers(const nw_decision &decision) const; // the name, at any address
+	// Returns whether a decision that fits still does not match, because the ClientHello has no name.
+	[[nodiscard]] bool needs_server_name(const nw_decision &decision) const
+	{
+		return condition_.needs_server_name(decision);
+	}
 
 private:
+	[[nodiscard]] bool has_assumed_grant(std::uint64_t word) const;
+
 	NameCondition condition_;
+	std::string_view hosts_index_, name_;
+	bool is_private_;
 	std::uint32_t first_slot_, address_; // as the grants hold it
 	bool is_granted_;
 };

@@ -13,12 +13,15 @@ const nw_decision *decision_for(const nw_flow_line &line, const ServerName &name
 		NameCondition condition(*asking.memory, generation, name.kind, name.text);
 		condition.binds_loose_set = name.binds_loose_set;
 		condition.is_not_tls = name.is_not_tls;
+		condition.hopes_for_tls_allow = name.hopes_for_tls_allow;
 		asking.name = &condition;
 		const EnvironmentScope scope(asking);
 		passage.decision = NW_NO_DECISION;
 		(void)nw_walk_policy(&passage, &tuple, nw_echo_request(tuple.protocol), 0);
 		if (generation != nw_load(&asking.memory->active->generation))
 			continue;
+		if (name.reporter)
+			*name.reporter = condition.reporter;
 		const nw_decision *decision = nw_decision_of(passage.config, generation, passage.decision);
 		return decision && nw_tls_inspection(decision) ? nullptr : decision;
 	}

@@ -10,7 +10,8 @@ using NameKind = NameCondition::Kind;
 struct ServerName {
 	NameKind kind;
 	std::string_view text = {};
-	bool binds_loose_set = false, is_not_tls = false; // as in NameCondition
+	bool binds_loose_set = false, is_not_tls = false, hopes_for_tls_allow = false; // as in NameCondition
+	const nw_decision **reporter = nullptr; // receives NameCondition::reporter
 };
 
 // Returns null if a TLS rule can match, because a name alone does not satisfy such a rule.

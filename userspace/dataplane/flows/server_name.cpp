@@ -2,6 +2,7 @@
 #include "dataplane/flows/flow_event.h"
 #include "dataplane/flows/inspection.h"
 #include "dataplane/flows/name_decision.h"
+#include "policy/inspection/reason.h"
 
 namespace neuwerk::dataplane {
 
@@ -22,6 +23,17 @@ bool needs_host_check(nw_passage passage)
 	       passage.inspection & (NW_INSPECT_HOST | NW_INSPECT_ANY_RESOLVER);
 }
 
+nw_event name_event(nw_event_kind kind, std::uint32_t generation, std::uint64_t now_ns,
+		    const nw_flow_line &line, std::uint32_t index, const nw_decision &decision, bool passes)
+{
+	nw_event event = flow_event(kind, line, index, now_ns);
+	event.generation = generation;
+	event.group = decision.group;
+	event.rule = decision.rule;
+	event.verdict = passes ? NW_VERDICT_forwarded_by_poller : NW_VERDICT_denied_by_server_name;
+	return event;
+}
+
 } // namespace
 
 std::optional<TlsDecision> FlowAccess::decide_host(const TcpFlow &flow, std::string_view name,
@@ -32,9 +44,35 @@ std::optional<TlsDecision> FlowAccess::decide_host(const TcpFlow &flow, std::str
 	const NameKind kind = !is_readable   ? NameKind::unreadable
 			      : name.empty() ? NameKind::nameless
 					     : NameKind::named;
+	const nw_decision *reporter = nullptr;
+	const nw_decision *decision = decision_for(
+		flow.out, {.kind = kind, .text = name, .is_not_tls = is_not_tls, .reporter = &reporter},
+		passage);
+	if (!decision)
+		return std::nullopt;
+	TlsDecision decided{*decision, passage.generation};
+	if (reporter) {
+		decided.decision.flags = (decision->flags & ~NW_DECISION_ASKS_AUDIT) | NW_DECISION_AUDIT_DENY;
+		decided.decision.audit_group = reporter->group;
+		decided.decision.audit_rule = reporter->rule;
+	}
+	return decided;
+}
+
+// The SYN of an inspected connection reaches the server, so some handshake must be allowed there. Otherwise a
+// TLS rule that denies would open its ports.
+nw_verdict Tracker::check_before_inspection(Visit &visit, const nw_flow_line &line)
+{
+	nw_passage passage = visit.passage;
 	const nw_decision *decision =
-		decision_for(flow.out, {.kind = kind, .text = name, .is_not_tls = is_not_tls}, passage);
-	return decision ? std::optional(TlsDecision{*decision, passage.generation}) : std::nullopt;
+		decision_for(line, {.kind = NameKind::unlisted, .hopes_for_tls_allow = true}, passage);
+	if (!decision || allows(decision))
+		return NW_UNDECIDED;
+	const auto verdict = static_cast<nw_verdict>(decision->verdict);
+	nw_report(&passage, &passage.packet.tuple, NW_EVENT_denied, verdict, 0);
+	visit.is_rejected = nw_has_option(passage.generation, passage.decision, NW_GATEWAY_REJECTS);
+	visit.passage.was_evaluated = false; // XDP has not applied the rate limit of rejects.
+	return verdict;
 }
 
 // Marks a new flow whose server name matters. Returns NW_UNDECIDED if the flow may begin.
@@ -85,6 +123,30 @@ bool Tracker::allows_nameless(Visit &visit, const nw_flow_line &line)
 	return false;
 }
 
+// The event names the rule that opened the address. allows_nameless() has accepted the flow.
+bool Tracker::allows_nameless_hello(Visit &visit, const nw_flow_line &line, std::uint32_t index)
+{
+	if (line.remote_port_be != NW_BE16(NW_PORT_HTTPS))
+		return true;
+	nw_passage passage = visit.passage, opened = visit.passage;
+	const nw_decision *decision = decision_for(line, {NameKind::nameless_hello}, passage);
+	const nw_decision *opener = decision_for(line, {NameKind::nameless}, opened);
+	const bool passes = allows(decision);
+	if (decision == opener || (passes && !has_flag(decision, NW_DECISION_RAW_DENY)))
+		return passes;
+	visit.is_rejected = decision && !passes &&
+			    nw_has_option(passage.generation, passage.decision, NW_GATEWAY_REJECTS);
+	(passes ? allowed_names_ : denied_names_).fetch_add(1, std::memory_order_relaxed);
+	if (opener && nw_take_token(&event_bucket_, visit.now_ns, memory_.config->event_interval_ns,
+				    memory_.config->event_burst_ns)) {
+		nw_event event = name_event(NW_EVENT_tls_denied, opened.generation, visit.now_ns, line, index,
+					    *opener, passes);
+		event.reason = static_cast<std::uint8_t>(inspection::Reason::no_server_name);
+		sink_.tls_denied(event, "", "");
+	}
+	return passes;
+}
+
 // Returns NW_UNDECIDED if the packet may be forwarded.
 nw_verdict Tracker::check_server_name(Visit &visit, const nw_flow_line &line, std::uint32_t index)
 {
@@ -104,7 +166,10 @@ nw_verdict Tracker::check_server_name(Visit &visit, const nw_flow_line &line, st
 	if (parsed->kind == tls::ParsedHello::Kind::incomplete)
 		return NW_UNDECIDED;
 	const bool is_nameless = parsed->kind == tls::ParsedHello::Kind::nameless;
-	if (is_nameless ? allows_nameless(visit, line) : may_name(visit, line, index, parsed->name)) {
+	const bool is_denied_by_rule = is_nameless && !allows_nameless(visit, line);
+	if (is_nameless ? !is_denied_by_rule &&
+				  (parsed->is_other_protocol || allows_nameless_hello(visit, line, index))
+			: may_name(visit, line, index, parsed->name)) {
 		if (is_tcp) {
 			table_.set_kind(index,
 					NW_LINE_BY_NAME | (parsed->is_other_protocol ? NW_LINE_NOT_TLS : 0));
@@ -116,7 +181,7 @@ nw_verdict Tracker::check_server_name(Visit &visit, const nw_flow_line &line, st
 	}
 	// The packet is already translated, so it cannot be answered directly.
 	deny_by_name(index, line, std::exchange(visit.is_rejected, false), visit.now_ns);
-	return is_nameless ? NW_VERDICT_denied_by_rule : NW_VERDICT_denied_by_server_name;
+	return is_denied_by_rule ? NW_VERDICT_denied_by_rule : NW_VERDICT_denied_by_server_name;
 }
 
 // A QUIC flow keeps its entry. Without one, its next datagram would begin a flow that shows no name.
@@ -192,11 +257,15 @@ bool Tracker::may_name(Visit &visit, const nw_flow_line &line, std::uint32_t ind
 {
 	nw_passage passage = visit.passage;
 	const NameKind kind = name.empty() ? NameKind::unreadable : NameKind::named;
-	const nw_decision *decision = decision_for(line, {kind, name}, passage);
+	const nw_decision *reporter = nullptr;
+	const nw_decision *decision =
+		decision_for(line, {.kind = kind, .text = name, .reporter = &reporter}, passage);
 	const bool passes = allows(decision);
 	visit.is_rejected = decision && !passes &&
 			    nw_has_option(passage.generation, passage.decision, NW_GATEWAY_REJECTS);
 	(passes ? allowed_names_ : denied_names_).fetch_add(1, std::memory_order_relaxed);
+	if (passes && reporter)
+		decision = reporter;
 	if (!has_flag(decision, NW_DECISION_DENIES_NAME)) {
 		const bool is_loose = passes && decision->grant_set == NW_GRANT_SET_LOOSE;
 		if (is_loose)
@@ -219,12 +288,9 @@ void Tracker::report_name(Visit visit, const nw_flow_line &line, std::uint32_t i
 	    !nw_take_token(&event_bucket_, visit.now_ns, memory_.config->event_interval_ns,
 			   memory_.config->event_burst_ns))
 		return;
-	nw_event event = flow_event(NW_EVENT_name_mismatch, line, index, visit.now_ns);
-	event.generation = visit.passage.generation;
-	event.group = decision->group;
-	event.rule = decision->rule;
-	event.verdict = passes ? NW_VERDICT_forwarded_by_poller : NW_VERDICT_denied_by_server_name;
-	sink_.mismatch(event, name);
+	sink_.mismatch(name_event(NW_EVENT_name_mismatch, visit.passage.generation, visit.now_ns, line, index,
+				  *decision, passes),
+		       name);
 }
 
 } // namespace neuwerk::dataplane

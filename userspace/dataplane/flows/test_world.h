@@ -28,7 +28,7 @@ constexpr std::uint32_t external = 0xcb007109; // 203.0.113.9
 struct FixedHops : NextHops {
 	std::uint16_t resolve(const Address &address) override
 	{
-		return address.is_private() ? inside_hop : towards_outside;
+		return address.is_private() && address != private_server ? inside_hop : towards_outside;
 	}
 	bool hold(std::uint16_t index) override
 	{
@@ -48,6 +48,7 @@ struct FixedHops : NextHops {
 		return diverts;
 	}
 	bool diverts = false;
+	Address private_server; // It lies outside all the same.
 	std::uint16_t towards_outside = outside_hop;
 	std::uint32_t epoch = 0;
 	int held[4] = {};

@@ -261,6 +261,8 @@ private:
 	[[nodiscard]] nw_verdict plan_name_check(Visit &visit, const nw_decision *decision,
 						 nw_flow_line &line);
 	[[nodiscard]] bool recheck_shared_address(Visit &visit, nw_flow_line &line, std::uint32_t index);
+	[[nodiscard]] nw_verdict check_before_inspection(Visit &visit, const nw_flow_line &line);
+	[[nodiscard]] bool allows_nameless_hello(Visit &visit, const nw_flow_line &line, std::uint32_t index);
 	[[nodiscard]] bool allows_nameless(Visit &visit, const nw_flow_line &line);
 	[[nodiscard]] bool may_name(Visit &visit, const nw_flow_line &line, std::uint32_t index,
 				    const std::string &name);

@@ -128,7 +128,7 @@ Result<> Dns::swap_policy(const PolicySwap &swap, const std::function<Result<>()
 		*swap.policy, [](const model::Rule &rule) { return rule.strict_dns_binding; });
 	Result<> swapped = grants_->swap_policy(
 		{names::NameRules(*swap.policy, {swap.compile_context.internal, config_.site_resolvers,
-						 sets_.file().tables()}),
+						 sets_.file().tables(), config_.resolvers.private_domains}),
 		 closed[config_.allows_private_answers], swap.generation,
 		 (has_strict_rules && config_.resolvers.checks_server_names) ||
 			 policy::has_rule(*swap.policy, policy::has_tls),

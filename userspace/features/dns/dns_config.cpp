@@ -157,6 +157,10 @@ void read_dns(ConfigReader &top, Config &config)
 	});
 	if (out.proxy.upstreams.empty())
 		out.fabric.clear();
+	if (out.allows_private_answers)
+		out.resolvers.private_domains.emplace_back();
+	for (const names::Domain &domain : out.proxy.domains)
+		std::ranges::copy(domain.names, std::back_inserter(out.resolvers.private_domains));
 }
 
 ConfigKeys close_keys(DnsConfig &out)
@@ -215,13 +219,13 @@ ConfigKeys dns_keys(Config &config)
 		{"dns.target_ips", setting::list(out.targets, address_limit_count, "IPv4 addresses", parse_ipv4, format_address), "Port 53 of these addresses is reachable under any policy. The proxy listens on those that belong to this host. Queries to the others are forwarded unfiltered and open no addresses, unless `dns.redirect` is on.", {.after = "dns.bind"}},
 		{"dns.grant_idle_secs", setting::number(out.idle_s, 1, day_s), "How long an address stays open after its TTL, and after its last flow.", {.aliases = {"dataplane.dns_allowlist_idle_secs"}}},
 		{"dns.grant_sweep_secs", setting::number(out.sweep_period_s, 1, 3600), "Interval at which expired grants are removed. It must be less than `grant_idle_secs`.", {.aliases = {"dataplane.dns_allowlist_gc_interval_secs"}}},
-		{"dns.allow_private_answers", setting::flag(out.allows_private_answers), "Allows answers with loopback addresses, link-local addresses and addresses in `policy.internal_cidr`. Prefer to set it for [one domain](../policy/dns.md#internal-domains).", {.after = "dns.site_resolvers"}},
-		{"dns.protected_networks", setting::list(out.protected_networks, list_limit_count, "networks", parse_network, format_network), "Additional networks whose addresses are removed from answers. RFC 1918 networks outside `policy.internal_cidr` are protected only if you list them here.", {.after = "dns.allow_private_answers"}},
+		{"dns.allow_private_answers", setting::flag(out.allows_private_answers), "Allows answers with loopback addresses, link-local addresses and addresses in `policy.internal_cidr`. It also lets every wildcard and feed open private addresses. Prefer to set it for [one domain](../policy/dns.md#internal-domains).", {.after = "dns.site_resolvers"}},
+		{"dns.protected_networks", setting::list(out.protected_networks, list_limit_count, "networks", parse_network, format_network), "Additional networks whose addresses are removed from answers, so that no hostname opens them.", {.after = "dns.allow_private_answers"}},
 		{"dns.grant_refresh_secs", setting::number(out.refresh_s, 0, 365 * day_s), "How long after its last use a grant is [refreshed](../policy/dns.md#what-an-answer-opens). 0 disables all refreshing."},
 		{"dns.prefetch_queries_per_second", setting::number(out.prefetch_queries_per_second, 0, 2000), "Rate limit for the lookups of [exact names under `any_resolver`](../policy/dns.md#other-protocols). 0 disables these lookups."},
 		{"dns.redirect", setting::flag(out.resolvers.redirects_dns), "[Redirects](../policy/dns.md#clients-that-use-another-resolver) queries for other resolvers to the proxy."},
 		{"dns.site_resolvers", setting::list(out.site_resolvers, list_limit_count, "networks", parse_network, format_network), "Addresses or networks of [resolvers that ask for other clients](../policy/dns.md#clients-that-use-another-resolver)."},
-		{"dns.domains", setting::entries(domain_limit_count, add_domain).shows(yaml_list(domains)), "[Internal domains](../policy/dns.md#internal-domains), which can have their own upstreams.", {.after = "dns.grant_refresh_secs"}},
+		{"dns.domains", setting::entries(domain_limit_count, add_domain).shows(yaml_list(domains)), "[Internal domains](../policy/dns.md#internal-domains), which can have their own upstreams. Wildcards and feeds may open private addresses for their names.", {.after = "dns.grant_refresh_secs"}},
 	}), domain_keys(default_domain, proxy), hidden_if(is_off, {
 		{"dns.check_server_names", setting::flag(out.resolvers.checks_server_names), "Enables the [TLS server name check](../policy/dns.md#server-names)."},
 	}), hidden_if(is_off, close_keys(out)), hidden_if(is_off, {

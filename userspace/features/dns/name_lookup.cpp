@@ -5,6 +5,7 @@
 #include "controller/component/context.h"
 #include "features/dns/answered_names.h"
 #include "policy/dns/connection.h"
+#include "policy/model/private_addresses.h"
 #include "telemetry/events/dns_events.h"
 
 #include <algorithm>
@@ -15,7 +16,14 @@ std::string NameLookup::hint_for(const model::Packet &packet) const
 {
 	const auto active = active_rules();
 	const std::string hint = active ? names::any_resolver_hint(active->rules, packet) : "";
-	return !hint.empty() && name_of(packet.destination).empty() ? hint : "";
+	return !hint.empty() && name_of(packet.destination).empty() ? hint : private_address_hint(packet);
+}
+
+std::string NameLookup::private_address_hint(const model::Packet &packet) const
+{
+	const auto active = model::is_private_destination(packet.destination) ? active_rules() : nullptr;
+	const std::string name = active ? name_for(packet.source, packet.destination).text : "";
+	return name.empty() ? "" : names::private_address_hint(active->rules, packet, name);
 }
 
 bool Dns::is_on() const

@@ -46,6 +46,8 @@ public:
 	[[nodiscard]] virtual GrantList grants(const GrantFilter &filter) const = 0;
 	// Returns advice for a packet that the policy denies, or an empty text.
 	[[nodiscard]] std::string hint_for(const model::Packet &packet) const;
+	// The part of that advice for a private address that a wildcard or a feed has not opened.
+	[[nodiscard]] std::string private_address_hint(const model::Packet &packet) const;
 	[[nodiscard]] virtual std::vector<names::Grant> expired_grants(const Address &address,
 								       const Address &client) const = 0;
 };

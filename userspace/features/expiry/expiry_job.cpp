@@ -28,7 +28,7 @@ BOOST_DESCRIBE_STRUCT(KubernetesSource, (), (integration, kind, pod_namespace, m
 namespace policy {
 BOOST_DESCRIBE_STRUCT(Resolvers, (),
 		      (own, forwarded, closes_dns, closes_dot, closed_doh, checks_server_names, redirects_dns,
-		       not_redirected))
+		       not_redirected, private_domains))
 BOOST_DESCRIBE_STRUCT(Surroundings, (), (internal, resolvers, nat_groups))
 BOOST_DESCRIBE_STRUCT(FeedPart, (), (set, tcp, udp, has_addresses, has_names, patterns))
 BOOST_DESCRIBE_STRUCT(FeedBinding, (), (parts, is_threat))

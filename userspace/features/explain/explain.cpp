@@ -9,7 +9,9 @@
 #include "policy/hosts/syntax/url.h"
 #include "policy/dns/any_resolver.h"
 #include "policy/dns/connection.h"
+#include "policy/inspection/reason.h"
 #include "policy/model/verdicts.h"
+#include "path/grant.h"
 #include "controller/sets/named/set_matches.h"
 #include "proto/message_json.h"
 
@@ -200,9 +202,10 @@ void explain_unresolved(const names::NameRules &rules, const names::NameVerdict 
 			: text("in the first-group order, only a hostname rule of group '",
 			       rules.group_name(verdict.group), "' can allow it");
 	answer["why"] = "the rules allow the connection, but the DNS proxy refuses the name: " + cause;
-	answer["hint"] = rules.has_packet_order() ? "add an allow rule with this name in hosts"
-						  : "set dns_order: packet in the policy, so that the DNS "
-						    "proxy follows the same rules as packets";
+	answer["hint"] = rules.has_packet_order()
+				 ? "add an allow rule with this name in hosts"
+				 : "remove dns_order: first_group from the policy, so that the DNS "
+				   "proxy follows the same rules as packets";
 	answer["dns"].get_object()["only_cause"] = true;
 }
 
@@ -255,9 +258,58 @@ Result<std::string> explain_by_name(NodeMonitor &node, const NameLookup *dns, mo
 	answer["dns"] = {{"response", probe->response},
 			 {"why", probe->explanation()},
 			 {"address", is_resolved ? format_address(packet.destination) : ""}};
+	if (const std::string hint = names::private_address_hint(rules, packet, name);
+	    !hint.empty() && !prediction.is_allowed_without_audit())
+		answer["hint"] = hint;
 	if (denial && verdict.rule == NW_NO_RULE && !named->way.stop)
 		explain_unresolved(rules, verdict, answer);
 	return boost::json::serialize(answer);
+}
+
+// Returns the verdict on a ClientHello without a server name, if the names of the address do not admit one.
+std::optional<names::Prediction> predict_nameless(const policy::CompiledPolicy &tables,
+						  const names::NameRules &rules, const NameLookup &dns,
+						  const model::Packet &packet, const model::HttpCall *call)
+{
+	std::optional<names::Prediction> refused;
+	for (const names::Grant &grant :
+	     dns.grants({{}, packet.destination, packet.source, explained_grant_limit_count}).grants) {
+		const names::Prediction named = names::predict(tables, rules, {packet, grant.name, call});
+		const names::Prediction nameless = names::predict(
+			tables, rules,
+			{.packet = packet, .name = grant.name, .call = call, .hides_name = true});
+		if (nameless.is_allowed_without_audit())
+			return std::nullopt;
+		if (named.decision.flags & NW_DECISION_CHECKS_NAME && named.is_allowed_without_audit())
+			refused = nameless;
+	}
+	return refused;
+}
+
+// A client that is given an address sends no server name. Only a URL says that the client uses TLS.
+void explain_nameless(NodeMonitor &node, const NameLookup &dns, const model::Packet &packet,
+		      const model::HttpCall *call, boost::json::object &answer)
+{
+	const auto active = dns.active_rules();
+	const auto tables = active ? node.active_tables(active->generation) : std::nullopt;
+	const auto refused =
+		tables ? predict_nameless(*tables, active->rules, dns, packet, call) : std::nullopt;
+	if (!refused)
+		return;
+	const std::string_view why = inspection::row_of(inspection::Reason::no_server_name).why;
+	const bool is_denied = !model::allows(refused->decision.verdict);
+	answer["hint"] =
+		text("TLS without a server name ", is_denied ? "is" : "would be",
+		     " denied: allow the address, or set allow_without_sni: true on the hostname rule");
+	if (!call)
+		return;
+	if (is_denied) {
+		answer["allowed"] = answer["policy_allows"] = false;
+		answer["verdict"] = model::verdict_name(NW_VERDICT_denied_by_server_name);
+		answer["why"] = why.substr(0, why.find(';'));
+	} else {
+		answer["mode"] = "audited";
+	}
 }
 
 // A TLS rule sees a client without a server name, unless only a grant of the address leads to the rule.
@@ -293,6 +345,9 @@ Result<std::string> explain_by_address(NodeMonitor &node, const NameLookup *dns,
 		    !hint.empty() && named->explanation.decided &&
 		    named->explanation.decision.flags & NW_DECISION_RAW_DENY)
 			answer["hint"] = hint;
+		if (answer["allowed"] == true && packet.destination_port == NW_PORT_HTTPS &&
+		    (!call || call->is_https))
+			explain_nameless(node, *dns, packet, call, answer);
 	}
 	return boost::json::serialize(answer);
 }

@@ -1,7 +1,7 @@
 // Compares two revisions for the names that clients have asked for.
 #include "features/fleet_reports/lost_names.h"
 
-#include "policy/policy.h"
+#include "policy/conversion.h"
 
 #include <utility>
 
@@ -15,12 +15,11 @@ std::optional<names::NameRules> name_rules_of(const distribution::Bundle &bundle
 	const auto content = distribution::unpack_bundle(bundle);
 	if (!content)
 		return std::nullopt;
-	const auto accepted = policy::accept(content->document, policy::syntax_of(content->document),
-					     {.writer = policy::Writer::client});
+	const auto written = policy::parse(policy::from_stored(content->document), policy::Syntax::json);
 	// The content of feeds and selectors is left out, because it does not belong to a revision.
 	std::vector<Address> no_sources;
-	const auto resolved = accepted.and_then(
-		[&](const policy::Accepted &read) { return policy::resolve(read.policy, {}, no_sources); });
+	const auto resolved = written.and_then(
+		[&](const model::Policy &read) { return policy::resolve(read, {}, no_sources); });
 	return resolved ? std::optional(names::NameRules(resolved->policy, clients)) : std::nullopt;
 }
 

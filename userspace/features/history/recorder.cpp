@@ -1,6 +1,7 @@
 // Chooses the fields of each kind of record.
 #include "features/history/recorder.h"
 
+#include "path/inspect.h"
 #include "base/spelling.h"
 #include "base/text.h"
 #include "controller/sets/named/named_sets.h"
@@ -102,11 +103,18 @@ void HistoryRecorder::on_denial(const telemetry::DenialRecord &denial)
 	history::Record record = record_of(event);
 	record.amounts = amounts;
 	record.verdict = event.is_audited() ? Verdict::audited : Verdict::denied;
+	if (event.reason == "no_server_name") { // An inferred name would look like the one that was denied.
+		record.hostname.clear();
+		record.hostname_source = {};
+	}
 	if (!event.method.empty()) {
 		record.kind = Kind::request;
 		record.detail = text(event.method, ' ', event.path, ": ", event.reason);
 	} else if (!event.reason.empty()) {
 		record.detail = event.reason;
+	} else if ((event.is_audited() || nw_is_policy_denial(static_cast<nw_verdict>(event.verdict))) &&
+		   !dns_.private_address_hint(event.packet).empty()) {
+		record.detail = "private_address";
 	} else if (!event.is_audited()) {
 		record.detail = model::verdict_name(event.verdict);
 	}

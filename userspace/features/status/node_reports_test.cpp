@@ -33,7 +33,8 @@ constexpr const char *with_rules =
 	R"({"default_policy":"deny","source_groups":[{"id":"clients","mode":"enforce",
 	"sources":{"cidrs":["10.0.0.0/24"]},"rules":[
 	{"id":"web","mode":"enforce","action":"allow","match":{"proto":"tcp","dst_ports":[80]}},
-	{"id":"ssh","mode":"audit","action":"deny","match":{"proto":"tcp","dst_ports":[22]}}]}]})";
+	{"id":"ssh","mode":"audit","allow_in_audit":true,"action":"deny",
+	"match":{"proto":"tcp","dst_ports":[22]}}]}]})";
 
 struct NodeViews : NodeReports, NodePolicyQueries {
 	NodeViews(NodeMonitor &node, const std::unique_ptr<observe::Observer> &observer, const Clock &clock)

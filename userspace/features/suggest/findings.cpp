@@ -164,6 +164,13 @@ private:
 		    takes_any_resolver(verdict_of(connection).group))
 			guess_name(finding, connection);
 		const bool has_name = is_hostname(connection.hostname);
+		if (finding.reason == "no_server_name") {
+			plan_.notes.insert(
+				text("A client sent no server name to ", connection.description(),
+				     ", so no hostname rule matches. The rule for that address opens "
+				     "every site there."));
+			return connections_.push_back(connection);
+		}
 		if (!finding.reason.empty() && finding.reason != "policy")
 			return skip(finding, connection, "no rule denied it: " + finding.reason);
 		if (finding.type == "tls_deny" && !has_name)

@@ -122,8 +122,8 @@ Placement place_rule(const Evaluator &current, const Connection &connection, con
 	}
 	if (placement.place.new_group_for && placement.place.group < current.policy.source_groups.size() &&
 	    !current.name_rules.has_packet_order() && current.name_rules.has_hostname_rules())
-		placement.obstacle = "a group for this client would hide its dns_hostname rules: set "
-				     "`dns_order: packet` first";
+		placement.obstacle = "a group for this client would hide its dns_hostname rules: remove "
+				     "`dns_order: first_group` first";
 	if (placement.obstacle.empty() && !connection.is_audited && !options.includes_denied)
 		placement.obstacle = "denied in enforce mode; --denied (denied=true) includes it";
 	return placement;

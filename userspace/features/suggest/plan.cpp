@@ -6,6 +6,7 @@
 #include "base/address.h"
 #include "base/spelling.h"
 #include "base/text.h"
+#include "policy/dns/connection.h"
 #include "policy/hosts/hosts.h"
 #include "policy/hosts/syntax/entry.h"
 #include "policy/hosts/syntax/presets.h"
@@ -72,9 +73,10 @@ ByDestination by_destination(const Evaluator &current, const std::vector<Connect
 			continue;
 		const bool is_listed = is_threat(current, connection);
 		const bool loses_name = !is_listed && must_use_address(current, connection);
+		Placement placement =
+			place_rule(current, connection, options); // A deny of the name may decide.
 		if (loses_name)
 			connection.hostname.clear();
-		Placement placement = place_rule(current, connection, options);
 		if (!bypassed.contains(placement.place))
 			bypassed[placement.place] = bypassed_threat_check(current, placement.place);
 		if (is_listed || placement.obstacle.empty())
@@ -92,6 +94,12 @@ ByDestination by_destination(const Evaluator &current, const std::vector<Connect
 					       " gets address rules, because a first hostname rule would "
 					       "stop its other names from resolving. Add `hosts: ['*']` to "
 					       "its rules for any destination to change that."));
+		if (!connection.hostname.empty() &&
+		    !names::private_address_hint(current.name_rules, connection.packet, connection.hostname)
+			     .empty())
+			plan.notes.insert(text(connection.hostname,
+					       " has a private address, which no wildcard or feed "
+					       "opens. Its exact name does."));
 		if (!placement.overridden.empty())
 			plan.notes.insert(text("The rule for ", connection.description(),
 					       " makes an exception to the deny rule ", placement.overridden,

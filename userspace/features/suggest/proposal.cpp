@@ -97,35 +97,16 @@ void note_side_effects(const Evaluator &current, const Evaluator &next, const st
 				  "' fails, so the document cannot be applied yet: ", failed->what, '.'));
 }
 
-// A policy without groups that denies everything resolves no name in either order. Its first rules start a
-// new policy, which gets the packet order.
-bool starts_from_nothing(const std::string &source, const model::Policy &policy)
-{
-	return policy.source_groups.empty() && policy.default_policy == model::Action::deny &&
-	       source.find("dns_order") == std::string::npos;
-}
-
-Result<std::string> with_packet_order(std::string source)
-{
-	const std::size_t at = ('\n' + source).find("\nsource_groups:");
-	if (at == std::string::npos)
-		return fail(ErrorKind::conflict, "the text has no line for dns_order");
-	return source.insert(at, source.find("\r\n") == std::string::npos ? "dns_order: packet\n"
-									  : "dns_order: packet\r\n");
-}
-
 Result<Proposal> edit_source(const std::string &source, const Evaluator &current,
 			     const std::vector<NewRule> &rules, const Load &load)
 {
-	auto with_rules = yaml::insert_items(source, insertions_of(current, rules));
-	model::Policy expected = without_rules(current.policy, {});
-	if (starts_from_nothing(source, current.policy)) {
-		with_rules = with_rules.and_then(with_packet_order);
-		expected.asks_packet_order = true;
-	}
+	const auto with_rules = yaml::insert_items(source, insertions_of(current, rules));
 	const auto next = with_rules.and_then(load);
 	if (!next)
 		return fail(ErrorKind::conflict, "the new rules do not fit the policy: " + next.error().what);
+	model::Policy expected = without_rules(current.policy, {});
+	expected.asks_packet_order =
+		next->policy.asks_packet_order; // The first hosts rule ends another order.
 	if (without_rules(next->policy, rules) != expected)
 		return fail(ErrorKind::conflict, "a new rule would reorder a list in which only some items "
 						 "have a `priority`: give one to all or none");

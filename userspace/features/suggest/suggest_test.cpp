@@ -152,18 +152,14 @@ TEST_CASE("names share a rule only if they use the same ports, and a second run 
 	CHECK(Outcome(first.proposal.document, findings).proposal.document == first.proposal.document);
 }
 
-TEST_CASE("only a policy that starts from nothing gets the packet order")
+TEST_CASE("a policy without groups gets its first rule, in every layout")
 {
-	const auto has_key = [](const std::string &document) {
+	for (const char *document : {"default_policy: deny\n", "---\nsource_groups: []\n",
+				     "---\n{default_policy: deny, source_groups: []}\n"}) {
 		const Outcome outcome(document, {packet("", 22)}, {"", true, true});
-		REQUIRE(outcome.allows("", 22));
-		return outcome.proposal.document.find("dns_order: packet\n") != std::string::npos;
-	};
-	CHECK(has_key("default_policy: deny\n"));
-	CHECK(has_key("---\nsource_groups: []\n"));
-	CHECK(has_key("---\n{default_policy: deny, source_groups: []}\n"));
-	CHECK_FALSE(has_key("dns_order: first_group\nsource_groups: []\n"));
-	CHECK_FALSE(has_key(apps("audit")));
+		CHECK(outcome.allows("", 22));
+		CHECK(outcome.proposal.document.find("dns_order") == std::string::npos);
+	}
 }
 
 TEST_CASE("without traffic the document stays as it is")

@@ -10,6 +10,8 @@
 #include "policy/dns/tables.h"
 #include "policy/hosts/hosts.h"
 #include "policy/hosts/syntax/regex_entries.h"
+#include "policy/model/private_addresses.h"
+#include "policy/model/rule_traits.h"
 
 #include <algorithm>
 
@@ -38,8 +40,10 @@ std::vector<Step> steps_of(const names::PolicyView &view, const Address &client)
 
 bool are_alike(const Step &one, const Step &other)
 {
-	const auto of_rule = [](const model::Rule &rule) {
-		return std::tuple(rule.action, rule.mode, rule.strict_dns_binding,
+	const auto of_rule = [](const Step &step) {
+		const model::Rule &rule = *step.rule;
+		return std::tuple(rule.action, rule.mode, rule.strict_dns_binding, rule.allows,
+				  only_reports(*step.group, rule),
 				  rule.has_written_names.value_or(has_names(rule.match)));
 	};
 	// The families of the sources decide whether a rule for 0.0.0.0/0 ends a DNS query.
@@ -51,7 +55,7 @@ bool are_alike(const Step &one, const Step &other)
 	};
 	if (!one.rule || !other.rule)
 		return one.rule == other.rule && of_group(*one.group) == of_group(*other.group);
-	return one.rule->match == other.rule->match && of_rule(*one.rule) == of_rule(*other.rule);
+	return one.rule->match == other.rule->match && of_rule(one) == of_rule(other);
 }
 
 Ranges port_ranges(std::span<const model::PortRange> ports, Number protocol = 0)
@@ -267,6 +271,9 @@ Partition ClientRules::by_address() const
 	partition.add(comparison_.internal);
 	for (const Ranges &special : comparison_.special_destinations)
 		partition.add(special);
+	if (std::ranges::any_of(steps_,
+				[](const Step &step) { return policy::opens_only_public(*step.rule); }))
+		partition.add(ranges_of(model::private_networks()));
 	for (const Step &step : steps_)
 		if (const model::Match &match = step.rule->match; match.destinations.empty())
 			partition.add_unlimited(step.mask);

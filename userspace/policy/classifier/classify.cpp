@@ -49,7 +49,7 @@ __u32 nw_table_grants(const nw_question *question, __u32 head, const nw_tuple *)
 	if (!asked.is_granted)
 		return head;
 	for (const nw_decision &each : asked.linked)
-		if (asked.is_granted(each.group, each.grant_set))
+		if (!nw_only_reports(&each) && asked.is_granted(each.group, each.grant_set))
 			return static_cast<__u32>(&each - asked.tables.decisions.data());
 	return head;
 }
@@ -96,9 +96,12 @@ nw_tuple tuple_of(const neuwerk::model::Packet &packet)
 
 namespace neuwerk::policy {
 
-std::span<const nw_decision> granted_before(const Classifier &classifier, std::uint32_t ref)
+std::vector<nw_decision> granted_before(const Classifier &classifier, std::uint32_t ref)
 {
-	return linked_to(classifier.decisions, NW_REF_INDEX(ref));
+	std::vector<nw_decision> deciding;
+	std::ranges::copy_if(linked_to(classifier.decisions, NW_REF_INDEX(ref)), std::back_inserter(deciding),
+			     [](const nw_decision &each) { return !nw_only_reports(&each); });
+	return deciding;
 }
 
 Ruling classify(const Classifier &classifier, const Values &values, const IsGranted &is_granted,

@@ -17,7 +17,7 @@ namespace neuwerk::policy {
 [[nodiscard]] nw_decision with_audit_deny(nw_decision decision, const nw_decision &denying);
 
 // Returns the grant-dependent decisions that precede the decision of this reference.
-[[nodiscard]] std::span<const nw_decision> granted_before(const Classifier &classifier, std::uint32_t ref);
+[[nodiscard]] std::vector<nw_decision> granted_before(const Classifier &classifier, std::uint32_t ref);
 
 // Compares two diagrams. The examples hold address numbers in the form of IPv4 addresses.
 [[nodiscard]] Disagreement disagree_by_nodes(const Classifier &from, const Classifier &to,

@@ -84,7 +84,7 @@ private:
 	[[nodiscard]] std::vector<Event> events_of(std::size_t field, const List &list, Bitmap &held) const;
 	void narrow(std::size_t next_field, const List &list, const Bitmap &held, List &out) const;
 	[[nodiscard]] nw_decision decide(const List &list) const;
-	[[nodiscard]] std::uint32_t conclude(const List &list);
+	[[nodiscard]] std::uint32_t conclude(List list);
 	[[nodiscard]] std::uint32_t outcome_of(std::uint32_t index);
 	[[nodiscard]] model::GroupNumber main_group(const List &list) const;
 
@@ -216,10 +216,10 @@ void Builder::narrow(std::size_t next_field, const List &list, const Bitmap &hel
 	     at = held.next(at + 1)) {
 		const Entry &entry = entry_of(list[at]);
 		const bool is_certain = entry.is_free_from(next_field) && untested_set(list[at]) == 0;
-		const bool is_wanted = !decided || (entry.in_audit_pass && !audited);
-		if (is_wanted)
+		const bool may_decide = !decided && !entry.is_only_in_audit_pass();
+		if (may_decide || (entry.in_audit_pass && !audited))
 			out.push_back(list[at]);
-		if (!decided) {
+		if (may_decide) {
 			decided = is_certain;
 			first_pass_size = out.size();
 		}
@@ -241,8 +241,13 @@ nw_decision Builder::decide(const List &list) const
 }
 
 // Entries that need a grant come first. Where one in audit mode decides, the second pass would stop at it.
-std::uint32_t Builder::conclude(const List &list)
+std::uint32_t Builder::conclude(List list)
 {
+	// The second pass ends at an entry that only reports, so the list has at most one.
+	if (const auto reporting = std::ranges::find_if(
+		    list, [&](std::uint32_t index) { return entry_of(index).is_only_in_audit_pass(); });
+	    reporting != list.end())
+		std::rotate(reporting, reporting + 1, list.end());
 	const auto certain = std::ranges::find_if(
 		list, [&](std::uint32_t index) { return entry_of(index).decision.grant_set == 0; });
 	if (certain == list.begin())

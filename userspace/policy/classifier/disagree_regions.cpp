@@ -23,6 +23,8 @@ using Region = std::array<Intervals, NW_FIELD_COUNT>;
 // The values of each field, the entry's outcome, its grant set and its address set.
 using Fate = std::array<std::uint32_t, NW_FIELD_COUNT + 3>;
 
+constexpr std::uint32_t no_outcome = UINT32_MAX; // of an entry that only reports
+
 // Sets are numbered alike for both policies.
 std::vector<Fate> fates_of(const Entries &all, const Outcome &outcome,
 			   std::map<Intervals, std::uint32_t> &numbers)
@@ -35,7 +37,8 @@ std::vector<Fate> fates_of(const Entries &all, const Outcome &outcome,
 	for (const auto &[set, decision, in_audit_pass, audit_denies, group, is_audited, address_set,
 			  has_empty_tls] : all.entries)
 		fates.push_back({common[0][set[0]], common[1][set[1]], common[2][set[2]], common[3][set[3]],
-				 outcome_of(outcome, decision), decision.grant_set, address_set});
+				 nw_only_reports(&decision) ? no_outcome : outcome_of(outcome, decision),
+				 decision.grant_set, address_set});
 	return fates;
 }
 

@@ -69,7 +69,7 @@ private:
 			edits.sets[field].push_back(draft_.set(field, full_set));
 		for (const std::uint32_t order : edited_) {
 			Entry entry = draft_[order - 1];
-			if (pass == NW_PASS_AUDIT && !entry.in_audit_pass)
+			if (pass == NW_PASS_AUDIT ? !entry.in_audit_pass : entry.is_only_in_audit_pass())
 				continue;
 			for (std::size_t field = 0; field < NW_FIELD_COUNT; field++)
 				if (std::uint32_t &number = entry.set[field]; number != full_set) {
@@ -218,7 +218,8 @@ void Draft::erase(std::size_t index)
 void Draft::replace(std::size_t index, const Entry &entry, const Entries &of)
 {
 	const Entry old = (*this)[index];
-	bool is_alike = old.in_audit_pass == entry.in_audit_pass;
+	bool is_alike = old.in_audit_pass == entry.in_audit_pass &&
+			old.is_only_in_audit_pass() == entry.is_only_in_audit_pass();
 	for (std::size_t field = 0; field < NW_FIELD_COUNT; field++)
 		is_alike = is_alike && set(field, old.set[field]) == of.sets[field][entry.set[field]];
 	const std::uint32_t base_order = is_alike ? places_[index].base_order : 0;

@@ -1,6 +1,7 @@
 // Represents a policy as one ordered list. The first entry whose four sets contain the packet decides.
 #pragma once
 
+#include "path/inspect.h"
 #include "policy/model/decider.h"
 #include "policy/classifier/ipv6_ranges.h"
 
@@ -27,6 +28,12 @@ struct Entry {
 	bool is_audited = false;
 	std::uint16_t address_set = 0; // must contain the address; 0: none has to
 	bool has_empty_tls = false;    // `tls: {}`
+
+	// An entry without a grant set that only reports takes no part in the first pass.
+	[[nodiscard]] bool is_only_in_audit_pass() const
+	{
+		return audit_denies && nw_only_reports(&decision);
+	}
 
 	// Whether nothing from this field on can keep a packet from matching, apart from the address set.
 	[[nodiscard]] bool is_free_from(std::size_t field) const

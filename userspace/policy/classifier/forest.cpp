@@ -146,7 +146,7 @@ private:
 		const double largest = largest_product();
 		for (std::uint32_t order = 1; order <= all_.entries.size(); order++) {
 			const Entry &entry = all_.entries[order - 1];
-			if (pass == NW_PASS_AUDIT && !entry.in_audit_pass)
+			if (pass == NW_PASS_AUDIT ? !entry.in_audit_pass : entry.is_only_in_audit_pass())
 				continue;
 			if (entry.decision.grant_set != 0 || entry.address_set != 0 ||
 			    box_count_of(entry, sets_) > largest)

@@ -57,6 +57,13 @@ void mark_needed_trees(std::span<const __u64> roots, Words &words);
 			decisions[order].flags |= NW_DECISION_ASKS_AUDIT;
 		is_before_audit_deny |= entry.audit_denies;
 	}
+	bool follows_report = false; // The second pass may end at an earlier entry that only reports.
+	for (std::size_t order = 1; order <= entries.size(); order++) {
+		const Entry &entry = entries[order - 1];
+		if (follows_report && (entry.in_audit_pass || !entry.is_audited))
+			decisions[order].flags |= NW_DECISION_ASKS_AUDIT;
+		follows_report |= entry.is_only_in_audit_pass();
+	}
 	return decisions;
 }
 

@@ -5,6 +5,7 @@
 #include "policy/dns/tables.h"
 
 #include "path/packet.h"
+#include "policy/model/rule_traits.h"
 
 #include <algorithm>
 
@@ -61,7 +62,7 @@ std::vector<AddressUse> address_uses_of(const model::SourceGroup &group)
 	std::vector<AddressUse> uses;
 	for (const std::size_t index : order) {
 		const model::Rule &rule = group.rules[index];
-		if (!matches_tcp(rule.match) ||
+		if (!matches_tcp(rule.match) || only_reports(group, rule) ||
 		    (rule.match.is_internal && rule.action == model::Action::deny))
 			continue;
 		if (AddressUse use = use_of(rule, static_cast<std::uint32_t>(index));

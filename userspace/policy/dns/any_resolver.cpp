@@ -88,7 +88,7 @@ private:
 		find_closing_groups(group);
 		for (const NameRule &rule : group.rules) {
 			const Families families = families_for(group, rule);
-			if (rule.denies != denies || !(families.ipv4 || families.ipv6))
+			if (rule.denies != denies || rule.only_reports || !(families.ipv4 || families.ipv6))
 				continue;
 			const auto add = [&](std::string_view entry) {
 				return add_entry(group, entry, families);
@@ -156,7 +156,7 @@ private:
 		const auto covering = group.matches(name, tables_.sets.find_hosts(tables_.hosts, name));
 		for (const NameRule *rule : covering) {
 			if (const Families families = families_for(group, *rule);
-			    families.ipv4 || families.ipv6)
+			    (families.ipv4 || families.ipv6) && !rule->only_reports)
 				(is_enforced_deny(*rule) ? denying_ : opened_)
 					.insert(text(group.id, '/', rule->id));
 			if (is_enforced_deny(*rule) && !rule->has_selectors)

@@ -96,7 +96,9 @@ TEST_CASE("only an audited deny of a group with any_resolver makes the poller re
 		return (policy::walk(compiled, packet, {}).flags & NW_DECISION_CHECKS_NAME) != 0;
 	};
 	constexpr std::uint32_t member = 0x0a000002, other = 0x0a000102;
-	CHECK(reads_name(cloud_policy("{id: rest, action: deny, mode: audit, match: {}}"), member));
+	CHECK(reads_name(
+		cloud_policy("{id: rest, action: deny, mode: audit, allow_in_audit: true, match: {}}"),
+		member));
 	CHECK_FALSE(reads_name(cloud_policy("{id: rest, action: deny, match: {}}"), member));
 	model::Policy audited = cloud_policy("");
 	audited.default_mode = model::Mode::audit;

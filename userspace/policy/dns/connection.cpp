@@ -3,6 +3,7 @@
 
 #include "abi/verdict.h"
 #include "base/address.h"
+#include "base/text.h"
 #include "path/grant.h"
 #include "policy/dns/tables.h"
 #include "policy/inspection/inspection.h"
@@ -48,18 +49,33 @@ std::vector<std::string> injections_of(const inspection::Selection &selection, c
 	return ids;
 }
 
-// Returns the grant sets that contain an address which the client has received for the name.
+bool refuses_attempt(const NameRule *rule, const Attempt &attempt)
+{
+	return attempt.hides_name && attempt.packet.destination_port == NW_PORT_HTTPS && rule &&
+	       !rule->denies && !rule->admits_nameless;
+}
+
+// Returns the grant sets that contain an address which the client has received for the name, and those of
+// the rules that only report it.
 policy::IsGranted grants_for(const NameRules &rules, NameVerdict verdict, const Attempt &attempt)
 {
+	const NameRules::Tables &tables = rules.tables();
 	verdict.other_groups.push_back(verdict.group);
 	std::vector<std::uint32_t> granted;
 	for (const model::GroupNumber group : verdict.other_groups) {
 		const Membership membership =
 			rules.membership(group, attempt.name, attempt.alias_targets).value_or(Membership());
 		for (const std::uint16_t set : membership.sets)
-			granted.push_back(group << 16 | set);
+			if (membership.has(set, attempt.packet.destination) &&
+			    (set == NW_GRANT_SET_LOOSE ||
+			     !refuses_attempt(tables.rule_of(group << 16 | set), attempt)))
+				granted.push_back(group << 16 | set);
 		std::ranges::copy(membership.denials, std::back_inserter(granted));
 	}
+	if (tables.has_audit_rules && !attempt.hides_name)
+		for (const std::uint32_t value : tables.sets.find_hosts(tables.hosts, attempt.name))
+			if (const NameRule *rule = tables.rule_of(value); rule && rule->only_reports)
+				granted.push_back(value);
 	return [granted](std::uint32_t group, std::uint32_t set) {
 		return std::ranges::count(granted, group << 16 | set) != 0;
 	};
@@ -88,7 +104,8 @@ Prediction apply_tls_rules(const policy::CompiledPolicy &policy, const NameRules
 			   const Attempt &attempt, const policy::IsGranted &is_granted)
 {
 	const inspection::Selection selection(
-		rules.tables().tls_rules, {attempt.packet, protocol_of(attempt), std::string(attempt.name)},
+		rules.tables().tls_rules,
+		{attempt.packet, protocol_of(attempt), std::string(attempt.hides_name ? "" : attempt.name)},
 		reachable_in(policy, attempt.packet), [&](const nw_decision &each) {
 			return is_granted && is_granted(each.group, each.grant_set);
 		});
@@ -145,6 +162,25 @@ std::string any_resolver_hint(const NameRules &rules, const model::Packet &packe
 			       group.id;
 		if (group.last)
 			break;
+	}
+	return {};
+}
+
+std::string private_address_hint(const NameRules &rules, const model::Packet &packet, std::string_view name)
+{
+	NameVerdict verdict = rules.evaluate(packet.source, name);
+	verdict.other_groups.insert(verdict.other_groups.begin(), verdict.group);
+	for (const model::GroupNumber group : verdict.other_groups) {
+		const Membership membership = rules.membership(group, name).value_or(Membership());
+		if (!membership.opens || membership.opens_address(packet.destination))
+			continue;
+		const std::uint16_t set = membership.public_sets.front();
+		const NameRule *rule =
+			set == NW_GRANT_SET_LOOSE ? nullptr : rules.tables().rule_of(group << 16 | set);
+		return text(name, " has a private address, which a wildcard or a feed of ",
+			    rule ? "rule " : "group ", rules.group_name(group), rule ? '/' + rule->id : "",
+			    " does not open: allow the exact name, or set allow_private_answers: true on the "
+			    "rule");
 	}
 	return {};
 }

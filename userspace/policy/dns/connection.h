@@ -22,6 +22,7 @@ struct Attempt {
 	// allowed.
 	bool may_have_name = false;
 	Visibility visibility = Visibility::everything;
+	bool hides_name = false; // The client resolves the name, but its ClientHello has none.
 };
 
 struct Prediction {
@@ -45,6 +46,11 @@ struct Prediction {
 
 // For a denied packet to an address that no known name has: suggests any_resolver, or returns an empty text.
 [[nodiscard]] std::string any_resolver_hint(const NameRules &rules, const model::Packet &packet);
+
+// For a denied packet to an address of `name`: names the rule whose wildcard or feed has not opened that
+// address because it is private, and the ways to open it. Otherwise it returns an empty text.
+[[nodiscard]] std::string private_address_hint(const NameRules &rules, const model::Packet &packet,
+					       std::string_view name);
 
 // Returns the denial of a query if it takes precedence over the verdict on the packet. It does so if its rule
 // mentions the name, or if the packet is allowed.

@@ -1,6 +1,7 @@
 // Evaluates one name for a client or for a group.
 #include "abi/grant.h"
 #include "policy/dns/tables.h"
+#include "policy/hosts/hosts.h"
 
 #include <algorithm>
 
@@ -47,11 +48,15 @@ struct Lookup {
 };
 
 // A hosts rule that denies only some ports must not keep the name from resolving.
+bool matches_query(const NameRule *rule)
+{
+	return rule->kind != NameRule::Kind::hosts || !rule->denies || !rule->has_selectors;
+}
+
 const NameRule *deciding_rule(const Rules &rules)
 {
-	const auto found = std::ranges::find_if(rules, [](const NameRule *rule) {
-		return rule->kind != NameRule::Kind::hosts || !rule->denies || !rule->has_selectors;
-	});
+	const auto found = std::ranges::find_if(
+		rules, [](const NameRule *rule) { return !rule->only_reports && matches_query(rule); });
 	return found == rules.end() ? nullptr : *found;
 }
 
@@ -125,22 +130,43 @@ NameVerdict for_site(const Tables &tables, NameVerdict verdict, const Lookup &lo
 	return verdict;
 }
 
-// Every rule that covers the name gets the address, up to one that denies all packets to it.
-void add_sets(const Rules &rules, bool is_allowed, Membership &out)
+bool opens_only_public(const Tables &tables, const NameRule &rule, std::string_view name)
 {
+	const auto contains_name = [&](const std::string &domain) {
+		return domain.empty() || hosts::is_within(name, domain);
+	};
+	return rule.opens_only_public && !std::ranges::binary_search(rule.exact_names, name) &&
+	       std::ranges::none_of(tables.private_domains, contains_name);
+}
+
+// Every rule that covers the name gets the address, up to one that denies all packets to it. That one hides
+// no later deny. The loose rules share one set, which gets private addresses if any of them does.
+void add_sets(const Tables &tables, const Rules &rules, std::string_view name, bool is_allowed,
+	      Membership &out)
+{
+	GrantSets with_private;
+	bool is_closed = false;
 	for (const NameRule *rule : rules) {
+		if (is_closed && !(forbids(rule) && rule->kind == NameRule::Kind::strict))
+			continue;
 		const bool is_hosts_denial = rule->kind == NameRule::Kind::hosts && forbids(rule);
 		const bool has_set =
 			rule->kind != NameRule::Kind::loose || !rule->denies || rule == rules.front();
 		if (is_hosts_denial ? rule->covers_every_name : is_allowed && has_set) {
 			out.sets.push_back(rule->set);
-			out.opens |= !forbids(rule);
+			const bool opens = !forbids(rule) && !rule->only_reports;
+			const bool is_public = opens_only_public(tables, *rule, name);
+			(is_public ? out.public_sets : with_private).push_back(rule->set);
+			out.opens |= opens;
+			out.opens_private |= opens && !is_public;
 			if (rule->kind != NameRule::Kind::hosts)
 				out.pattern_sets.push_back(rule->set);
 		}
-		if (forbids(rule) && !rule->has_selectors)
-			break;
+		is_closed |= forbids(rule) && !rule->has_selectors;
 	}
+	std::erase_if(out.public_sets, [&](std::uint16_t set) {
+		return set == NW_GRANT_SET_LOOSE && std::ranges::count(with_private, set) != 0;
+	});
 }
 
 // Whether an earlier rule allows the name for clients of the deny rule `denial`.
@@ -179,6 +205,18 @@ NameVerdict verdict_for(const Tables &tables, const Address &client, const Looku
 	return verdict;
 }
 
+std::optional<NameVerdict> audited_denial(const Tables &tables, const Address &client, const Lookup &lookup,
+					  bool NameRule::*counts)
+{
+	for (const std::uint32_t rank : tables.deciding.ranks(tables.source_of(client))) {
+		const NameGroup &group = tables.ranked(rank);
+		for (const NameRule *rule : lookup.in(group))
+			if (rule->*counts && matches_query(rule))
+				return rule->denies ? std::optional(verdict_of(group, *rule)) : std::nullopt;
+	}
+	return std::nullopt;
+}
+
 void sort_unique(auto &values)
 {
 	std::ranges::sort(values);
@@ -197,25 +235,18 @@ std::optional<NameVerdict> NameRules::alias_denial(const Address &client, std::s
 {
 	if (!tables_->has_denials)
 		return std::nullopt;
-	NameVerdict verdict = verdict_for(*tables_, client, {*tables_, target, name});
-	if (!verdict.denies || !verdict.is_by_name)
-		return std::nullopt;
-	return verdict;
+	const Lookup lookup(*tables_, target, name);
+	if (NameVerdict verdict = verdict_for(*tables_, client, lookup); verdict.denies && verdict.is_by_name)
+		return verdict;
+	return tables_->has_audit_rules ? audited_denial(*tables_, client, lookup, &NameRule::only_reports)
+					: std::nullopt;
 }
 
 std::optional<NameVerdict> NameRules::audit(const Address &client, std::string_view name) const
 {
 	if (!tables_->has_audit_rules)
 		return std::nullopt;
-	const Lookup lookup(*tables_, name);
-	for (const std::uint32_t rank : tables_->deciding.ranks(tables_->source_of(client))) {
-		const NameGroup &group = tables_->ranked(rank);
-		Rules rules = lookup.in(group);
-		std::erase_if(rules, [](const NameRule *rule) { return !rule->is_audited; });
-		if (const NameRule *rule = deciding_rule(rules))
-			return rule->denies ? std::optional(verdict_of(group, *rule)) : std::nullopt;
-	}
-	return std::nullopt;
+	return audited_denial(*tables_, client, {*tables_, name}, &NameRule::is_audited);
 }
 
 std::optional<Membership> NameRules::membership(model::GroupNumber number, std::string_view name,
@@ -223,15 +254,21 @@ std::optional<Membership> NameRules::membership(model::GroupNumber number, std::
 {
 	const Lookup lookup(*tables_, name);
 	const NameGroup *group = tables_->find(number);
-	const Rules rules = group ? lookup.in(*group) : Rules();
+	Rules rules = group ? lookup.in(*group) : Rules();
+	// A rule that only reports needs the address only to have its connections inspected.
+	std::erase_if(rules, [](const NameRule *rule) {
+		return rule->only_reports && (!rule->has_tls || rule->kind == NameRule::Kind::loose);
+	});
+	const bool is_unlisted = std::ranges::all_of(rules, &NameRule::only_reports);
 	bool is_allowed = !forbids(deciding_rule(rules));
 	Membership out;
 	if (!has_packet_order()) {
-		if (!is_allowed || (rules.empty() && !by_one_group(*tables_, group, lookup).is_allowed))
+		if (!is_allowed || (is_unlisted && !by_one_group(*tables_, group, lookup).is_allowed))
 			return std::nullopt;
-		if (rules.empty() && group && !group->rules.empty()) // a group in audit mode
+		if (is_unlisted && group && !group->rules.empty()) // a group in audit mode
 			out.sets = out.pattern_sets = {NW_GRANT_SET_LOOSE};
 		out.opens = true;
+		out.opens_private = is_unlisted;
 	} else if (tables_->has_denials) {
 		add_denials(*tables_, number, lookup, out);
 		for (const std::string_view target : targets) {
@@ -241,7 +278,8 @@ std::optional<Membership> NameRules::membership(model::GroupNumber number, std::
 			add_denials(*tables_, number, alias, out);
 		}
 	}
-	add_sets(rules, is_allowed, out);
+	add_sets(*tables_, rules, name, is_allowed, out);
+	sort_unique(out.public_sets);
 	sort_unique(out.sets);
 	sort_unique(out.pattern_sets);
 	sort_unique(out.denials);

@@ -2,6 +2,7 @@
 #include "policy/dns/tables.h"
 
 #include "base/text.h"
+#include "policy/model/private_addresses.h"
 
 #include <algorithm>
 
@@ -28,13 +29,24 @@ Address address_after(const Network &network)
 
 } // namespace
 
+bool Membership::has(std::uint16_t set, const Address &address) const
+{
+	return !std::ranges::binary_search(public_sets, set) || !model::is_private_destination(address);
+}
+
+bool Membership::opens_address(const Address &address) const
+{
+	return opens_private || (opens && !model::is_private_destination(address));
+}
+
 NameRules::NameRules(const model::Policy &policy, const Clients &clients)
     : tables_(std::make_shared<const Tables>(policy, clients))
 {
 }
 
 NameRules::NameRules(const model::Policy &written, const policy::CompiledPolicy &compiled)
-    : NameRules(compiled.effective(written), Clients{.sets = compiled.classifier().sets})
+    : NameRules(compiled.effective(written),
+		Clients{.sets = compiled.classifier().sets, .private_domains = compiled.private_domains()})
 {
 }
 
@@ -139,7 +151,8 @@ bool NameRules::is_like(const NameRules &other) const
 {
 	const auto meaning = [](const NameRule &rule) {
 		return std::tie(rule.set, rule.kind, rule.denies, rule.is_audited, rule.has_selectors,
-				rule.intercepts, rule.pattern);
+				rule.intercepts, rule.pattern, rule.only_reports, rule.opens_only_public,
+				rule.admits_nameless);
 	};
 	// The order also decides whether a group without hostname rules resolves names.
 	if (has_packet_order() != other.has_packet_order())

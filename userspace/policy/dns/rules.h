@@ -28,7 +28,12 @@ struct Membership {
 	std::vector<std::uint32_t> denials = {};
 	// the part of `denials` that intercepts: one name sends the whole address to the proxy
 	std::vector<std::uint32_t> intercepted = {};
-	bool opens = false; // Some set allows traffic.
+	bool opens = false;         // Some set allows traffic.
+	GrantSets public_sets = {}; // the part of `sets` that gets no private address
+	bool opens_private = false; // Some other set allows traffic.
+
+	[[nodiscard]] bool has(std::uint16_t set, const Address &address) const; // `set` is in `sets`
+	[[nodiscard]] bool opens_address(const Address &address) const;
 
 	auto operator<=>(const Membership &) const = default;
 };
@@ -38,6 +43,7 @@ struct Clients {
 					 {Address(Address::Bytes{}), 0}}; // may send without a group
 	std::vector<Network> site_resolvers = {};                         // ask for every group
 	sets::SetTables sets = {};
+	std::vector<std::string> private_domains = {}; // as in policy::Resolvers
 };
 
 // Immutable, and safe from every thread. Names are in lower case, without a final dot.

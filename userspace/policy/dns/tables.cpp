@@ -27,10 +27,12 @@ bool limits_packets(const model::Match &match, const NetworkSet &sources)
 	       !(match.destinations.empty() || (has_all({}) && has_all({Address(Address::Bytes{}), 0})));
 }
 
-NameRule name_rule_of(const model::Rule &rule, std::uint32_t index, const NetworkSet &sources)
+NameRule name_rule_of(const model::SourceGroup &group, std::uint32_t index, const NetworkSet &sources)
 {
 	using enum NameRule::Kind;
+	const model::Rule &rule = group.rules[index];
 	const model::Match &match = rule.match;
+	const bool opens_only_public = policy::opens_only_public(rule);
 	return {.id = rule.id,
 		.index = index,
 		.set = NW_GRANT_SET_LOOSE,
@@ -43,7 +45,13 @@ NameRule name_rule_of(const model::Rule &rule, std::uint32_t index, const Networ
 		.has_selectors = match.dns_hostname ? selects_packets(match) : limits_packets(match, sources),
 		.covers_every_name = std::ranges::count(match.hosts, neuwerk::hosts::every_name) != 0,
 		.intercepts = intercepts(rule),
-		.pattern = match.dns_hostname.value_or("")};
+		.pattern = match.dns_hostname.value_or(""),
+		.only_reports = only_reports(group, rule),
+		.has_tls = policy::has_tls(rule),
+		.admits_nameless = !rule.strict_dns_binding || policy::admits_nameless_hello(rule),
+		.opens_only_public = opens_only_public,
+		.exact_names =
+			opens_only_public ? policy::exact_names_of(match) : std::vector<std::string>()};
 }
 
 NameGroup name_group_of(const model::SourceGroup &group, model::GroupNumber number, bool has_packet_order)
@@ -61,9 +69,10 @@ NameGroup name_group_of(const model::SourceGroup &group, model::GroupNumber numb
 				      written.has_written_names.value_or(has_names(written.match));
 		out.allows_by_feed_name |= !out.last && written.action == model::Action::allow &&
 					   has_names(written.match) && written.has_written_names == false;
-		if (!has_names(written.match) && (out.last || !policy::has_any_destination(written.match)))
+		if (!has_names(written.match) &&
+		    (out.last || !policy::has_any_destination(written.match) || only_reports(group, written)))
 			continue;
-		NameRule rule = name_rule_of(written, static_cast<std::uint32_t>(index), out.sources);
+		NameRule rule = name_rule_of(group, static_cast<std::uint32_t>(index), out.sources);
 		if (rule.kind == NameRule::Kind::unnamed) {
 			if (!rule.has_selectors)
 				out.last = Indirect(std::move(rule));
@@ -112,9 +121,10 @@ std::vector<const NameRule *> NameGroup::matches(std::string_view name,
 }
 
 NameRules::Tables::Tables(const model::Policy &policy, const Clients &clients)
-    : order(policy::by_priority(policy.source_groups)), hosts(policy::hosts_index_of(policy)),
-      internal(clients.internal), site_resolvers(clients.site_resolvers), aliases(policy.aliases),
-      sets(clients.sets), has_packet_order(policy::has_packet_order(policy)),
+    : order(policy::by_priority(policy.source_groups)),
+      hosts(policy::hosts_index_of(policy, clients.private_domains)), internal(clients.internal),
+      site_resolvers(clients.site_resolvers), aliases(policy.aliases), sets(clients.sets),
+      private_domains(clients.private_domains), has_packet_order(policy::has_packet_order(policy)),
       allows_by_default(policy.default_policy == model::Action::allow),
       is_audited(policy.default_mode == model::Mode::audit)
 {

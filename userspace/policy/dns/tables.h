@@ -26,6 +26,9 @@ struct NameRule {
 	bool has_selectors = false; // It matches only some packets to its names.
 	bool covers_every_name = false, intercepts = false;
 	std::string pattern = {};
+	bool only_reports = false, has_tls = false, admits_nameless = false;
+	bool opens_only_public = false;            // except for its exact names
+	std::vector<std::string> exact_names = {}; // ascending; only with opens_only_public
 };
 
 struct NameGroup {
@@ -76,6 +79,7 @@ struct NameRules::Tables {
 	NetworkSet internal, site_resolvers;
 	std::vector<model::SourceAlias> aliases;
 	sets::SetTables sets;
+	std::vector<std::string> private_domains;
 	std::vector<Network> open_networks; // whose clients resolve names that no rule mentions
 	std::set<model::GroupNumber> opened_groups;
 	std::shared_ptr<const inspection::Rules> tls_rules; // null if the policy has none

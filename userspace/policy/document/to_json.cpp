@@ -68,6 +68,11 @@ struct Fields {
 		return *this;
 	}
 
+	Fields &flag(std::string_view key, bool is_set)
+	{
+		return is_set ? set(key, Node::of_boolean(true)) : *this;
+	}
+
 	Fields &disabled(bool is_disabled)
 	{
 		return is_disabled ? set("enabled", Node::of_boolean(false)) : *this;
@@ -172,11 +177,9 @@ Node node_of(const model::Tls &tls)
 Node node_of(const model::Match &match)
 {
 	Fields fields;
-	if (match.is_internal)
-		fields.set("internal", Node::of_boolean(true));
-	if (match.is_asymmetric)
-		fields.set("asymmetric", Node::of_boolean(true));
-	fields.list("dst_cidrs", match.destinations)
+	fields.flag("internal", match.is_internal)
+		.flag("asymmetric", match.is_asymmetric)
+		.list("dst_cidrs", match.destinations)
 		.list("hosts", match.hosts)
 		.set("dns_hostname", match.dns_hostname);
 	if (match.protocol) {
@@ -231,9 +234,12 @@ Node node_of(const model::Rule &rule)
 		.set("expires", expiry_of(rule.expires_s))
 		.disabled(!is_enabled(rule))
 		.set("match", node_of(rule.match));
-	if (rule.strict_dns_binding && rule.match.dns_hostname)
-		fields.set("match_dns_binding", node_of(std::string("strict")));
-	return fields.node();
+	if (rule.match.dns_hostname)
+		fields.set("match_dns_binding", Node::of_text(rule.strict_dns_binding ? "strict" : "loose"));
+	return fields.flag("allow_in_audit", rule.allows.in_audit)
+		.flag("allow_without_sni", rule.allows.without_sni)
+		.flag("allow_private_answers", rule.allows.private_answers)
+		.node();
 }
 
 Node node_of(const model::KubernetesSource &source)
@@ -368,8 +374,8 @@ Node document_of(const model::Policy &policy)
 {
 	Fields document;
 	document.set("default_policy", node_of(policy.default_policy, policy.default_rejects));
-	if (policy.asks_packet_order)
-		document.set("dns_order", node_of(std::string("packet")));
+	if (!policy.asks_packet_order)
+		document.set("dns_order", Node::of_text("first_group"));
 	document.list("sets", policy.sets).list("source_groups", policy.source_groups);
 	if (policy.source_groups.empty())
 		document.set("source_groups", Node::of_items({}));

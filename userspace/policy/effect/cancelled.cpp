@@ -62,7 +62,7 @@ public:
 			if (!is_active(rule) || !(visits_rules_ || matches_everything(rule)))
 				continue;
 			const Item item = item_of(whole, position);
-			if (!check_rule(item, possible))
+			if (!check_rule(item, possible) && !only_reports(group, rule))
 				earlier_.add(item, certain->empty()
 							   ? Regions()
 							   : maker_.of_rule(rule, certain, Extent::certain));

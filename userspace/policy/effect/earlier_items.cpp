@@ -78,7 +78,8 @@ bool EarlierItems::has_same_grants(const Cover &cover, const Item &item, const R
 	}
 	if (proof == Proof::usual)
 		return true;
-	if (earlier.mode != item.mode || (denies_names(item) && !denies_names(earlier)))
+	if (earlier.mode != item.mode || earlier.rule->allows != item.rule->allows ||
+	    (denies_names(item) && !denies_names(earlier)))
 		return false;
 	// An audited HTTP rule has its guards only in some groups.
 	if (is_audited_rule(item) && tls_of(item) && earlier.group != item.group)

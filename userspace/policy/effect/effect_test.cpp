@@ -12,7 +12,7 @@ namespace {
 
 std::vector<FixableWarning> warnings_in(const std::string &document, const NodeTraits &node = {})
 {
-	const auto parsed = policy::parse("dns_order: packet\n" + document, policy::Syntax::yaml);
+	const auto parsed = policy::parse(document, policy::Syntax::yaml);
 	REQUIRE_MESSAGE(parsed, parsed.error().what);
 	return ineffective_items(*parsed, node);
 }
@@ -205,7 +205,8 @@ TEST_CASE("an unused set is named, and stays if the order of DNS depends on it")
 {
 	CHECK(report(feed_set + office("")) ==
 	      "sets[0]: no group or rule uses set 'listed' [Delete set 'listed']");
-	const auto implicit = policy::parse(feed_set + office(""), policy::Syntax::yaml).value();
+	auto implicit = policy::parse(feed_set + office(""), policy::Syntax::yaml).value();
+	implicit.asks_packet_order = false;
 	CHECK(ineffective_items(implicit, {}).at(0).fixes.empty());
 }
 

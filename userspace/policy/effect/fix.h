@@ -13,7 +13,7 @@ struct Edit {
 
 	Kind kind;
 	std::string path;
-	std::variant<std::string, std::vector<std::string>> value = {}; // of `set`
+	std::variant<std::string, std::vector<std::string>, bool> value = {}; // of `set`
 	std::string before = {}; // of `move`: the item of the same list that is then evaluated next
 };
 

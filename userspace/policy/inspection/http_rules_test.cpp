@@ -141,8 +141,11 @@ TEST_CASE("a rule about the response decides when the response is known")
 
 TEST_CASE("audit mode reports a denied request, and an ambiguous path gains nothing from it")
 {
-	const std::vector rules{
-		http_rule("r", "deny", "request: {path: {prefix: [/admin]}}", ", mode: audit")};
+	const std::string_view admin = "request: {path: {prefix: [/admin]}}";
+	const std::string watch = http_rule("r", "deny", admin, ", mode: audit");
+	CHECK(ask({watch}, "GET", "/admin") == "deny g policy");
+	CHECK(ask({watch, allow_all}, "GET", "/admin") == "allow g/r policy");
+	const std::vector rules{http_rule("r", "deny", admin, ", mode: audit, allow_in_audit: true")};
 	CHECK(ask(rules, "GET", "/admin") == "allow g/r policy");
 	CHECK(ask(rules, "GET", "/a/../b") == "deny g policy");
 }

@@ -30,6 +30,7 @@ struct Connection {
 	// The TLS server name or the Host, in lower case and without a final dot. Empty if the client sent
 	// none, or the destination address.
 	std::string name = {};
+	bool is_name_from_tunnel = false; // The ClientHello has none, and `name` is the host of its CONNECT.
 };
 
 // What is known of the server's side of a TLS handshake.
@@ -160,12 +161,18 @@ public:
 		needs_lookup, // One covers the name, and would be selected at an address of that name.
 	};
 	AnyResolver any_resolver = AnyResolver::unreachable;
+	bool lacks_server_name = false; // An allow by name would have been selected with one.
 
 private:
 	struct Candidate {
 		nw_decision decision;
 		const Rules::Rule *rule; // null without match.tls
 	};
+
+	[[nodiscard]] bool select(const std::vector<nw_decision> &reachable, const Applies &applies,
+				  bool has_reports);
+	[[nodiscard]] Verdict evaluate_connection(const Server &server) const;
+	[[nodiscard]] Verdict with_report(Verdict verdict, const auto &evaluate) const;
 
 	struct Exchange;
 	[[nodiscard]] Verdict evaluate_reading(const Server &server, Exchange &exchange) const;
@@ -175,6 +182,8 @@ private:
 	Connection connection_;
 	std::vector<Candidate> candidates_; // Only the last one has no match.tls.
 	std::uint32_t generation_ = 0;
+	// The same selection in which the rules that only report allow what they match. Null without those.
+	std::shared_ptr<const Selection> reporting_;
 };
 
 } // namespace neuwerk::inspection

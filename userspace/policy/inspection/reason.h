@@ -32,7 +32,8 @@
 	X(no_request,           "the client left without a request; it may reject the certificate")                  \
 	X(renegotiation,        "a peer asked for TLS renegotiation, which cannot pass through interception")        \
 	X(upgrade_removed,      "the protocol upgrade was removed, because no HTTP rule could read what follows")     \
-	X(no_secret,            "the request has a placeholder, and its secret cannot be sent to this server")
+	X(no_secret,            "the request has a placeholder, and its secret cannot be sent to this server") \
+	X(no_server_name,       "the ClientHello has no server name; allow the address, or set allow_without_sni on the hostname rule")
 // clang-format on
 
 namespace neuwerk::inspection {

@@ -5,6 +5,7 @@
 //  2. A rule in mode intercept matches requests. A connection that reaches one is intercepted.
 //  3. A request that has missed an intercepting allow rule goes on to later rules, but no default allows
 //     it. Otherwise the rule would restrict nothing in a policy whose default is allow.
+//  4. The rules that only report are left out. What the others allow is evaluated again with them.
 #include "policy/inspection/rule.h"
 
 #include "abi/grant.h"
@@ -184,19 +185,38 @@ Selection::Selection(std::shared_ptr<const Rules> rules, Connection connection,
 		     std::uint32_t generation)
     : rules_(std::move(rules)), connection_(std::move(connection)), generation_(generation)
 {
+	if (!select(reachable, applies, false))
+		return;
+	auto reporting = std::make_shared<Selection>(*this);
+	reporting->candidates_.clear();
+	(void)reporting->select(reachable, applies, true);
+	reporting_ = std::move(reporting);
+}
+
+// Returns whether a selected rule only reports.
+bool Selection::select(const std::vector<nw_decision> &reachable, const Applies &applies, bool has_reports)
+{
+	bool meets_report = false;
 	const auto is_selected = [&](const nw_decision &each) {
 		const bool has_names = !nw_needs_no_grant(&each) || each.flags & NW_DECISION_DENIES_NAME;
 		return each.grant_set == 0 || !has_names || applies(each);
 	};
-	for (const nw_decision &decision : reachable) {
+	for (nw_decision decision : reachable) {
 		const bool guards_selected_rule =
 			!candidates_.empty() &&
 			model::Decider::of(candidates_.back().decision) == model::Decider::of(decision);
 		if (guards_selected_rule || !is_selected(decision))
 			continue;
+		if (nw_only_reports(&decision)) {
+			meets_report = true;
+			if (!has_reports)
+				continue;
+			decision.verdict = NW_VERDICT_forwarded_in_xdp;
+			decision.flags |= NW_DECISION_RAW_DENY;
+		}
 		if (!(decision.flags & NW_DECISION_HAS_TLS)) {
 			candidates_.push_back({decision, nullptr});
-			return;
+			return meets_report;
 		}
 		const Rules::Rule *rule = rules_ ? rules_->find(decision) : nullptr;
 		if (!rule || !rule->matchers)
@@ -204,9 +224,29 @@ Selection::Selection(std::shared_ptr<const Rules> rules, Connection connection,
 		candidates_.push_back({decision, rule});
 	}
 	candidates_.clear(); // The tables are damaged.
+	return false;
+}
+
+Verdict Selection::with_report(Verdict verdict, const auto &evaluate) const
+{
+	if (verdict.step == Step::deny && verdict.reason == Reason::policy && lacks_server_name)
+		verdict.reason = Reason::no_server_name;
+	if (!reporting_ || verdict.step != Step::allow || verdict.is_audited())
+		return verdict;
+	Verdict reported = evaluate(*reporting_);
+	verdict.needs_response = reported.needs_response |= verdict.needs_response;
+	const bool has_report =
+		reported.step == Step::allow ? reported.is_audited() : reported.step != Step::deny;
+	return has_report ? reported : verdict;
 }
 
 Verdict Selection::evaluate(const Server &server) const
+{
+	return with_report(evaluate_connection(server),
+			   [&](const Selection &reporting) { return reporting.evaluate(server); });
+}
+
+Verdict Selection::evaluate_connection(const Server &server) const
 {
 	const Candidate *missed = nullptr;
 	std::optional<Verdict> skipped;
@@ -240,7 +280,9 @@ Verdict Selection::evaluate(const Server &server, const Request &request, const 
 	Exchange exchange{request, response};
 	Verdict verdict = evaluate_readings(server, exchange);
 	verdict.needs_response = exchange.needs_response && verdict.step == Step::allow;
-	return verdict;
+	return with_report(std::move(verdict), [&](const Selection &reporting) {
+		return reporting.evaluate(server, request, response);
+	});
 }
 
 // An ambiguous path gets the strictest verdict of its readings.
@@ -332,7 +374,8 @@ Verdict Selection::evaluate_open(const Server &server) const
 		       (intercepts(*each.rule) || (server.handshake == Handshake::unseen &&
 						   needs_certificate(each.rule->matchers->tls())));
 	});
-	return rest.evaluate(server);
+	return with_report(rest.evaluate_connection(server),
+			   [&](const Selection &reporting) { return reporting.evaluate_open(server); });
 }
 
 // A rule that could only allow the connection is skipped, because it may not match.

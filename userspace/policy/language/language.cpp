@@ -42,9 +42,10 @@ constexpr ObjectKind objects_of_a_document[] = {
 };
 
 constexpr Key keys[] = {
+	{document, "language", Absent::stays, may, version, none, "`2`", "Version of the policy language. A document that has this key never [keeps the meanings of version 1](../migrate/language-1.md). It is not stored."},
 	{document, "default_policy", Absent::null, may, action, none, "`policy.default` in [config.yaml](config.md) (`deny`)", "Action for traffic that no group decides. If omitted, the default is written into the stored policy."},
-	{document, "match_dns_binding", Absent::stays, may, binding, none, "`policy.dns_binding` in [config.yaml](config.md) (`loose`)", "Default `match_dns_binding` for all rules."},
-	{document, "dns_order", Absent::stays, may, dns_order, none, "`packet` with `hosts` or with `policy.dns_binding: strict`, else `first_group`", "[Order](../policy/dns.md#which-names-resolve) in which the DNS proxy evaluates a query."},
+	{document, "match_dns_binding", Absent::stays, may, binding, none, "`policy.dns_binding` in [config.yaml](config.md) (`strict`)", "Default `match_dns_binding` for all rules."},
+	{document, "dns_order", Absent::stays, may, dns_order, none, "`packet`", "[Order](../policy/dns.md#which-names-resolve) in which the DNS proxy evaluates a query."},
 	{document, "sets", Absent::stays, may, objects, set, "none", "[Named sets](../policy/lists.md) that groups and rules refer to. An API client that omits this key inherits the current sets."},
 	{document, "source_groups", Absent::list, may, objects, group, "`[]`", "Groups of clients, each with its own rules."},
 	{document, "inbound", Absent::stays, may, objects, inbound, "none", "[Port forwards and other rules](#inbound-rules) for connections from outside. An API client that omits this key inherits the current rules."},
@@ -91,7 +92,10 @@ constexpr Key keys[] = {
 	{rule, "enabled", Absent::stays, may, flag, none, "`true`", "With `false`, the rule matches nothing, like an [expired](../policy/lists.md#expiry) one."},
 	{rule, "priority", Absent::null, may, priority, none, "position in the list, from 0", "Rules with lower values are evaluated first."},
 	{rule, "action", Absent::null, must, action, none, "", "Action for matching traffic."},
-	{rule, "mode", Absent::null, may, mode, none, "the group's mode", "In `audit` mode, a deny is reported and the traffic passes."},
+	{rule, "mode", Absent::null, may, mode, none, "the group's mode", "In an enforcing group, a deny in `audit` mode [only reports](#audit-mode), and the other rules decide."},
+	{rule, "allow_in_audit", Absent::stays, may, flag, none, "`false`", "With `true`, a deny in `audit` mode allows what it matches, although its group enforces."},
+	{rule, "allow_without_sni", Absent::stays, may, flag, none, "`false`", "With `true`, an allow by hostname also matches a TLS connection to port 443 [without a server name](../policy/dns.md#server-names). Such a connection reaches every site at the address."},
+	{rule, "allow_private_answers", Absent::stays, may, flag, none, "`false`", "With `true`, the wildcards and feeds of an allow rule also open [private addresses](../policy/dns.md#private-addresses-in-answers)."},
 	{rule, "match_dns_binding", Absent::stays, may, binding, none, "the document's value", "Applies to rules with `dns_hostname` and other selectors. With `strict`, the selectors match only addresses that the rule's hostnames resolved to. With `loose`, they match any address."},
 	{rule, "expires", Absent::stays, may, Value::time, none, "never", "Time from which the rule [matches nothing](../policy/lists.md#expiry)."},
 	{rule, "match", Absent::null, must, object, match, "", "Selectors that traffic must match. `{}` matches everything."},
@@ -103,7 +107,7 @@ constexpr Key keys[] = {
 	{match, "dst_sets", Absent::stays, may, set_ids, none, "any", "[Sets](../policy/lists.md) of destination addresses and hostnames. Together with `hosts`, only their addresses count."},
 	{match, "hosts", Absent::stays, may, hosts, none, "any", "[Hostnames (FQDNs) and wildcards](../policy/dns.md#entries), such as `api.example.com`, `'*.example.com'` or `.example.com`, and [presets](../policy/presets.md) such as `'@pypi'`."},
 	{match, "dns_hostname", Absent::null, may, regex, none, "any", "[Older form](../migrate/dns-hostname.md) of `hosts`."},
-	{match, "proto", Absent::null, may, protocol, none, "`any`", "IP protocol, or a list such as `[tcp, udp]`. [ESP and GRE](#esp-and-gre) pass only by a rule that names them. Without types and codes, `icmp` matches types 0, 3 and 11 with codes 0 and 4, which excludes ping; `icmpv6` matches all types, and so does `icmp` in a list with other protocols."},
+	{match, "proto", Absent::null, may, protocol, none, "`any`", "IP protocol, or a list such as `[tcp, udp]`. [ESP and GRE](#esp-and-gre) pass only by a rule that names them. Without types and codes, a deny of `icmp` matches all types. An allow matches types 0, 3 and 11 with codes 0 and 4, which excludes ping. `icmpv6` matches all types, and so does `icmp` in a list with other protocols."},
 	{match, "src_ports", Absent::list, may, ports, none, "any", "TCP or UDP source ports."},
 	{match, "dst_ports", Absent::list, may, ports, none, "any", "TCP or UDP destination ports, such as `443` or the quoted range `'8000-8099'`."},
 	{match, "src_port_sets", Absent::stays, may, set_ids, none, "any", "Sets of ports that extend `src_ports`."},
@@ -113,7 +117,7 @@ constexpr Key keys[] = {
 	{match, "tls", Absent::null, may, object, tls, "any", "Properties of a [TLS connection or its HTTP requests](../policy/tls-rules.md). Such a rule matches only TCP."},
 
 	{tls, "mode", Absent::null, may, tls_mode, none, "`metadata`", "`metadata` matches on the handshake. `intercept` matches on decrypted traffic and accepts only the `http` selector."},
-	{tls, "sni", Absent::null, may, tls_name, tls_names, "any", "Server name (SNI) that the client sends."},
+	{tls, "sni", Absent::null, may, tls_name, tls_names, "any", "Server name (SNI) that the client sends. A client can send any name to any address, so an allow rule also needs `hosts` or a destination."},
 	{tls, "server_dn", Absent::null, may, label, none, "any", "Subject of the server certificate."},
 	{tls, "server_san", Absent::null, may, tls_name, tls_names, "any", "A subject alternative name of the server certificate."},
 	{tls, "server_cn", Absent::null, may, tls_name, tls_names, "any", "Common name of the server certificate."},
@@ -147,7 +151,8 @@ constexpr Key keys[] = {
 	{http_query, "key_values_regex", Absent::object, may, regexes, none, "`{}`", "Each parameter must match its pattern."},
 
 	{http_headers, "require_present", Absent::list, may, names, none, "`[]`", "Headers that must all be present."},
-	{http_headers, "deny_present", Absent::list, may, names, none, "`[]`", "Headers that must all be absent, also in a deny rule."},
+	{http_headers, "require_absent", Absent::stays, may, names, none, "none", "Headers that must all be absent."},
+	{http_headers, "deny_present", Absent::list, may, names, none, "`[]`", "In an allow rule, the same as `require_absent`. A deny rule cannot have it."},
 	{http_headers, "exact", Absent::object, may, values, none, "`{}`", "Each header must have one of the listed values."},
 	{http_headers, "regex", Absent::object, may, regexes, none, "`{}`", "Each header must match its pattern."},
 
@@ -192,7 +197,7 @@ constexpr Key keys[] = {
 // A key counts if document_of() writes it. That omits defaults, and adds `address` to a test with a hostname.
 constexpr KeyLevel levels[] = {
 	{4, document, "sets"}, {4, none, "expires"}, {4, group, "threat_action"}, {4, sources, "kubernetes"},
-	{3, document, "dns_order"}, {3, match, "hosts"}, {3, match, "proto", "[]"}, {3, test, "address"},
+	{3, match, "hosts"}, {3, match, "proto", "[]"}, {3, test, "address"},
 	{5, document, "default_policy", "reject"}, {5, group, "default_action", "reject"}, {5, rule, "action", "reject"}, {5, test, "expect", "reject"},
 	{5, none, "inbound"}, {5, match, "internal"}, {5, none, "proto", "50"}, {5, none, "proto", "47"}, // ESP and GRE
 	{6, group, "any_resolver"},

@@ -53,6 +53,7 @@ enum class Value {
 	hosts,
 	host_or_address,
 	priority,
+	version,
 	label, // text that is not blank
 	words,
 	address,

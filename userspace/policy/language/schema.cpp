@@ -26,6 +26,7 @@ constexpr ValueSchema value_schemas[] = {
 	{Value::mode, "`enforce` or `audit`", "", R"({"type": "string", "enum": ["audit", "enforce"]})"},
 	{Value::tls_mode, "`metadata` or `intercept`", "", R"({"type": "string", "enum": ["metadata", "intercept"]})"},
 	{Value::binding, "`strict` or `loose`", "", R"({"type": "string", "enum": ["strict", "loose"]})"},
+	{Value::version, "`2`", "", R"({"type": "integer", "minimum": 2, "maximum": 2})"},
 	{Value::dns_order, "`packet` or `first_group`", "", R"({"type": "string", "enum": ["packet", "first_group"]})"},
 	{Value::hosts, "list of names", "", R"({"type": "array", "minItems": 1, "items": {"type": "string", "pattern": "\\S", "examples": ["api.example.com", "*.example.com"]}})"},
 	{Value::host_or_address, "address, hostname or URL", "", R"({"type": "string", "anyOf": [{"type": "string", "format": "ipv4"}, {"type": "string", "format": "ipv6"}, {"type": "string", "format": "idn-hostname"}, {"type": "string", "pattern": "^[Hh][Tt][Tt][Pp][Ss]?://"}]})"},

@@ -15,7 +15,7 @@
 namespace neuwerk::model {
 
 enum class Action { allow, deny };
-enum class Mode { enforce, audit }; // audit softens a deny into an allow that is reported
+enum class Mode { enforce, audit }; // rule_traits.h says when an audited deny lets traffic pass
 
 // How a document has said something. An edit needs it; two policies do not differ by it.
 struct Wording {
@@ -174,6 +174,15 @@ inline constexpr const char *threat_rule_id = "__threat_intel";
 // A rule with `enabled: false` has this expiry time.
 inline constexpr std::int64_t disabled_s = -never_s;
 
+// The keys with which a rule asks for a risky meaning.
+struct Permissions {
+	bool in_audit = false;        // allow_in_audit
+	bool without_sni = false;     // allow_without_sni
+	bool private_answers = false; // allow_private_answers
+
+	bool operator==(const Permissions &) const = default;
+};
+
 struct Rule {
 	std::string id;
 	std::uint32_t priority; // lower is evaluated first; ties keep document order
@@ -187,6 +196,8 @@ struct Rule {
 	bool rejects = false; // The action is deny, and the client gets a TCP reset or an ICMP error.
 	// Only a resolved policy has this: whether the document gives the rule hostnames, even expired ones.
 	std::optional<bool> has_written_names = {};
+	Permissions allows = {};
+	Wording is_converted = {}; // It has the note of policy/conversion.h.
 
 	bool operator==(const Rule &) const = default;
 };
@@ -320,7 +331,7 @@ struct Policy {
 	std::vector<PolicyTest> tests;
 	Mode default_mode = Mode::enforce; // of default_policy; no document says audit, policy::audited does
 	Wording binds_strictly = {};       // what its rules inherit
-	bool asks_packet_order = false;    // the key dns_order
+	bool asks_packet_order = false;    // false with dns_order: first_group
 	std::vector<NamedSet> sets = {};
 	std::vector<SourceAlias> aliases =
 		{}; // Only a resolved policy has these. The first that applies counts.

@@ -13,6 +13,13 @@ namespace neuwerk::model {
 	return rule.expires_s != disabled_s;
 }
 
+// An audited deny in an enforcing group decides nothing. Any other audited deny allows what it matches.
+[[nodiscard]] inline bool only_reports(const SourceGroup &group, const Rule &rule)
+{
+	return rule.action == Action::deny && rule.mode == Mode::audit && group.mode == Mode::enforce &&
+	       !rule.allows.in_audit;
+}
+
 [[nodiscard]] inline bool intercepts(const Rule &rule)
 {
 	return rule.match.tls && rule.match.tls->mode == TlsMode::intercept;

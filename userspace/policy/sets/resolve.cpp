@@ -227,8 +227,8 @@ private:
 	{
 		const bool is_strict =
 			!match.hosts.empty() || (match.dns_hostname && rule.strict_dns_binding);
-		return {rule.id,   priority, rule.action,    rule.mode,    std::move(match),
-			is_strict, {},       model::never_s, rule.rejects, false};
+		return {rule.id, priority,       rule.action,  rule.mode, std::move(match), is_strict,
+			{},      model::never_s, rule.rejects, false,     rule.allows};
 	}
 
 	void resolve_rules(model::SourceGroup &group)

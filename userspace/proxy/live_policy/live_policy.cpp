@@ -4,6 +4,7 @@
 #include "dataplane/flows/name_condition.h"
 #include "policy/model/abi_address.h"
 #include "policy/model/bank_tail.h"
+#include "path/grant.h"
 #include "path/inspect.h"
 #include "path/line.h"
 #include "policy/policy.h"
@@ -20,7 +21,11 @@ NameKind kind_of(const Connection &connection)
 {
 	if (connection.protocol == Protocol::unreadable)
 		return NameKind::unreadable;
-	return connection.name.empty() ? NameKind::nameless : NameKind::named;
+	const bool is_https =
+		connection.protocol == Protocol::tls && connection.packet.destination_port == NW_PORT_HTTPS;
+	if (connection.name.empty())
+		return is_https ? NameKind::nameless_hello : NameKind::nameless;
+	return is_https && connection.is_name_from_tunnel ? NameKind::tunnelled : NameKind::named;
 }
 
 // Selects among the decisions that one packet can reach.
@@ -42,18 +47,24 @@ struct Selector {
 								 })
 						     ? unused
 						     : unreachable;
+		bool lacks_server_name = false;
 		const auto applies = [&](const nw_decision &decision) {
-			if (named.fits(decision))
-				return true;
+			if (named.fits(decision)) {
+				const bool is_refused = named.needs_server_name(decision);
+				lacks_server_name |= is_refused;
+				return !is_refused;
+			}
 			if (!nw_takes_any_resolver(&decision) || !named.covers(decision))
 				return false;
 			if (use == unused)
-				use = select({connection.packet}, false).is_address_open() ? assumed
-											   : needs_lookup;
+				use = select({connection.packet, Protocol::other}, false).is_address_open()
+					      ? assumed
+					      : needs_lookup;
 			return use == assumed;
 		};
 		Selection selection(rules, connection, reachable, applies, generation);
 		selection.any_resolver = use;
+		selection.lacks_server_name = lacks_server_name;
 		return selection;
 	}
 };

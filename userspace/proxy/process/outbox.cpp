@@ -72,6 +72,8 @@ std::size_t packet_verdict(const inspection::Verdict &verdict)
 		return NW_VERDICT_passed_to_proxy;
 	if (verdict.reason == Reason::policy && !model::allows(verdict.decision.verdict))
 		return verdict.decision.verdict;
+	if (verdict.reason == Reason::no_server_name)
+		return NW_VERDICT_denied_by_server_name;
 	if (verdict.reason == Reason::blocked)
 		return NW_VERDICT_dropped_blocked;
 	if (verdict.reason == Reason::no_policy)

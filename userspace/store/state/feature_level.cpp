@@ -8,19 +8,31 @@
 
 namespace neuwerk::state {
 
+namespace {
+
+bool all_records_have(const Store &store, std::string_view prefix, std::uint32_t level)
+{
+	const auto nodes = store.list(prefix);
+	return nodes && std::ranges::all_of(*nodes, [&](const Record &node) {
+		       const auto fields = json_fields::object_of(node.value).value_or(boost::json::object());
+		       return json_fields::integer_member(fields, "feature_level")
+				      .value_or(policy_hosts_version) >= level;
+	       });
+}
+
+} // namespace
+
 // Each leaderless member records its own feature level, which also counts while it is down. The releases
 // that recorded none have at least the level of `hosts`.
 bool all_members_know(const Store &store, std::uint32_t level)
 {
-	if (!store.is_intercepted())
-		return store.permits(level);
-	const auto members = store.list(records::key::leaderless_members);
-	return members && std::ranges::all_of(*members, [&](const Record &member) {
-		       const auto fields =
-			       json_fields::object_of(member.value).value_or(boost::json::object());
-		       return json_fields::integer_member(fields, "feature_level")
-				      .value_or(policy_hosts_version) >= level;
-	       });
+	return store.is_intercepted() ? all_records_have(store, records::key::leaderless_members, level)
+				      : store.permits(level);
+}
+
+bool all_data_planes_know(const Store &store, std::uint32_t level)
+{
+	return all_records_have(store, records::key::known_nodes, level);
 }
 
 } // namespace neuwerk::state

@@ -3,7 +3,7 @@
 
 #include "base/json_fields.h"
 #include "base/timestamps.h"
-#include "policy/policy.h"
+#include "policy/conversion.h"
 #include "proto/message_json.h"
 #include "store/records/records.h"
 
@@ -75,8 +75,16 @@ Result<std::string> FleetRecords::document_of(std::uint64_t revision) const
 {
 	if (revision == 0)
 		return fail(ErrorKind::not_found, "there is no policy yet: neuwerkctl config push FILE");
-	return policies_.at(revision)
-		.and_then([&](const PolicyRecord &record) { return document_of_effect(record, config_); })
+	// Members of two releases must sign the same text for a revision.
+	return policies_.as_stored(revision)
+		.and_then([&](PolicyRecord &&record) -> Result<std::string> {
+			if (record.mode == "enforce")
+				return std::move(record.document);
+			record.document = policy::from_stored(std::move(record.document));
+			return document_of_effect(record, config_).map([&](const std::string &document) {
+				return policy::to_stored(document, record.language);
+			});
+		})
 		.and_then([](const std::string &json) {
 			return json.size() > block_style_limit_bytes ? json : policy::to_yaml(json);
 		});

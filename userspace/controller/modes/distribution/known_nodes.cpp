@@ -12,12 +12,14 @@ namespace {
 struct StoredNode {
 	std::int64_t heard_ms = 0; // Unix time
 	std::string node;          // a FleetNode
+	bool has_level = false;    // An older member writes none.
 };
 
 StoredNode stored_node_of(const state::Record &record)
 {
 	json_fields::Reader fields(record.value, record.key);
-	return {fields.number("heard_ms"), crypto::from_base64(fields.text("node")).value_or("")};
+	return {fields.number("heard_ms"), crypto::from_base64(fields.text("node")).value_or(""),
+		record.value.find(R"("feature_level")") != std::string::npos};
 }
 
 // Leaves out everything that changes with each heartbeat.
@@ -60,8 +62,9 @@ Result<> KnownNodes::add_changes(const v1::FleetNode &node, std::vector<state::O
 			      lasting_fields_of(node)};
 	const bool has_moved = before.heard_ms > next.heard_ms + delay_margin_ms; // to another member
 	const bool is_gone = !node.is_open() || distribution::is_stale(node);
-	const bool is_current = before.node == next.node && std::abs(next.heard_ms - before.heard_ms) <
-								    distribution::in_ms(refresh_period);
+	const bool is_current =
+		before.has_level && before.node == next.node &&
+		std::abs(next.heard_ms - before.heard_ms) < distribution::in_ms(refresh_period);
 	if ((is_gone && (*marker || has_moved)) || is_current || (!*record && is_full()))
 		return {};
 	// Two members would otherwise overwrite the record at every heartbeat of a node and its clone.
@@ -71,10 +74,12 @@ Result<> KnownNodes::add_changes(const v1::FleetNode &node, std::vector<state::O
 					 distribution::in_ms(distribution::FleetTable::clone_memory))
 		return {};
 	operations.push_back(*marker ? state::erase(marker_key) : state::require(marker_key, 0));
-	operations.push_back(state::put(key, json_fields::Writer()
-						     .set("heard_ms", next.heard_ms)
-						     .set("node", crypto::to_base64(next.node))
-						     .json()));
+	operations.push_back(
+		state::put(key, json_fields::Writer()
+					.set("heard_ms", next.heard_ms)
+					.set("feature_level", std::int64_t{node.node().feature_level()})
+					.set("node", crypto::to_base64(next.node))
+					.json()));
 	return {};
 }
 

@@ -78,6 +78,7 @@ v1::NodeFacts Subscription::describe_node() const
 	node.set_hostname(distribution::is_node_id(hostname.data()) ? hostname.data() : "");
 	node.set_version(deps_.version);
 	node.set_answers_queries(true);
+	node.set_feature_level(state::command_version);
 	node.set_instance_id(crypto::random_uuid());
 	node.set_heartbeat_ms(distribution::in_ms(config_.heartbeat_interval));
 	node.set_has_data_ports(!deps_.config.dataplane.ports.empty());

@@ -13,7 +13,7 @@ constexpr std::uint32_t unused_count = Grants::unused_addresses_per_name;
 Address numbered(std::uint32_t number, bool is_ipv6 = false)
 {
 	return is_ipv6 ? parse_address(text("2001:db8::", number / 10'000, ':', number % 10'000)).value()
-		       : ipv4(0x64400000 + number);
+		       : ipv4(0x64800000 + number);
 }
 
 // A name that has other addresses in every answer.

@@ -11,7 +11,8 @@ namespace neuwerk::names {
 
 namespace {
 
-std::vector<std::uint64_t> set_words(const GrantWriter::Name &name, std::uint32_t number)
+std::vector<std::uint64_t> set_words(const GrantWriter::Name &name, const Address &address,
+				     std::uint32_t number)
 {
 	const auto group = static_cast<std::uint16_t>(name.group);
 	std::vector<std::uint64_t> words;
@@ -21,9 +22,11 @@ std::vector<std::uint64_t> set_words(const GrantWriter::Name &name, std::uint32_
 	for (const std::uint32_t denial : name.membership.intercepted)
 		words.push_back(std::uint64_t{number} << 32 | denial);
 	for (const std::uint16_t set : name.membership.pattern_sets)
-		words.push_back(nw_named_word(nw_grant_word(number, group, set), name.hash));
+		if (name.membership.has(set, address))
+			words.push_back(nw_named_word(nw_grant_word(number, group, set), name.hash));
 	for (const std::uint16_t set : name.membership.sets)
-		words.push_back(nw_grant_word(number, group, set));
+		if (name.membership.has(set, address))
+			words.push_back(nw_grant_word(number, group, set));
 	return words;
 }
 
@@ -69,7 +72,7 @@ bool GrantWriter::add(const Name &name, const Address &address, std::uint32_t na
 	if (!add_all(address_words(name, address)))
 		return false;
 	const std::uint32_t number = number_of(address);
-	if (!add_all(set_words(name, number))) {
+	if (!add_all(set_words(name, address, number))) {
 		remove_all(address_words(name, address));
 		return false;
 	}
@@ -85,7 +88,7 @@ void GrantWriter::remove(const Name &name, const Address &address, std::uint32_t
 	if (!table_.has_slots())
 		return;
 	const std::uint32_t number = number_of(address);
-	remove_all(set_words(name, number));
+	remove_all(set_words(name, address, number));
 	for (const std::uint32_t denial : name.membership.denials)
 		if (!std::ranges::binary_search(name.membership.intercepted, denial))
 			denied_counts_[std::uint64_t{number} << 32 | denial]--;

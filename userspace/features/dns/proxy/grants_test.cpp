@@ -66,7 +66,7 @@ TEST_CASE("what is answered while policies come and go is in the last one")
 	std::jthread client([&](const std::stop_token &stop) {
 		while (!stop.stop_requested() && count < 50'000)
 			count +=
-				grant(world, text('h', count.load(), ".example"), ipv4(0x64400000 + count), 0)
+				grant(world, text('h', count.load(), ".example"), ipv4(0x64800000 + count), 0)
 					.has_value();
 	});
 	while (count < 10'000 || world.generation < 6)
@@ -74,7 +74,7 @@ TEST_CASE("what is answered while policies come and go is in the last one")
 	client = {};
 	std::uint32_t granted = 0;
 	for (std::uint32_t i = 0; i < count; i++)
-		granted += world.is_granted(ipv4(0x64400000 + i));
+		granted += world.is_granted(ipv4(0x64800000 + i));
 	CHECK(granted == count);
 }
 
@@ -160,11 +160,11 @@ TEST_CASE("a group that fills the table evicts its own oldest grants, and loses 
 	world.flows = {{other_web, app}}; // No sweep has seen it.
 	world.after_flows = [&] { world.flows.push_back({late_web, app}); };
 	std::uint32_t count = 0;
-	while (count < 270'000 && grant(world, text('h', count, ".example"), ipv4(0x64400000 + count), 0))
+	while (count < 270'000 && grant(world, text('h', count, ".example"), ipv4(0x64800000 + count), 0))
 		count++;
 	CHECK(count == 270'000);
-	CHECK_FALSE(world.is_granted(ipv4(0x64400000)));
-	CHECK(world.is_granted(ipv4(0x64400000 + count / 2)));
+	CHECK_FALSE(world.is_granted(ipv4(0x64800000)));
+	CHECK(world.is_granted(ipv4(0x64800000 + count / 2)));
 	CHECK(world.is_granted(web, 1));
 	CHECK(world.is_granted(other_web));
 	CHECK(world.is_granted(late_web));
@@ -181,7 +181,7 @@ TEST_CASE("a name with one address takes less than 200 bytes, also after a resta
 	const std::size_t before = heap_bytes();
 	for (std::uint32_t i = 0; i < name_count; i++)
 		world.grants.adopt(
-			{{"apps", text("host-", i, ".example.net"), ipv4(0x64400000 + i), 1000, 2000, 2000}},
+			{{"apps", text("host-", i, ".example.net"), ipv4(0x64800000 + i), 1000, 2000, 2000}},
 			5s);
 	world.enforce(group(hosts_rule("allow", "*.example.net")));
 	REQUIRE(world.grants.take_updates().size() == name_count);
@@ -234,7 +234,7 @@ TEST_CASE("30 days of rotating addresses: tables stay bounded, and nothing in it
 	std::size_t most = 0;
 	Instant sweep_due = world.time;
 	for (std::uint32_t i = 0; i < name_count; i++, world.wait(step)) {
-		const Address address = ipv4(0x64400000 + (i % 2 ? i : i % 100));
+		const Address address = ipv4(0x64800000 + (i % 2 ? i : i % 100));
 		const auto ttl_s = static_cast<std::uint32_t>(world.chance() % 3 ? world.chance() % 60
 										 : world.chance() % 3600);
 		REQUIRE(rcode_of(world.resolve(text('h', i, ".example"), address, ttl_s)) == Rcode::ok);

@@ -217,7 +217,7 @@ Grant HostTable::grant_of(const Host &host, const HostAddress &entry) const
 		entry.is_in_use,
 		false,
 		{},
-		host.membership->opens,
+		host.membership->opens_address(entry.address),
 		entry.used_s};
 }
 

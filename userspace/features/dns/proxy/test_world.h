@@ -77,7 +77,8 @@ inline bool has(const std::string &bytes, std::string_view part)
 
 inline std::string allow(const std::string &pattern)
 {
-	return text("{id: '", pattern, "', action: allow, match: {dns_hostname: '", pattern, "'}}");
+	return text("{id: '", pattern, "', action: allow, match_dns_binding: loose, match: {dns_hostname: '",
+		    pattern, "'}}");
 }
 
 inline std::string hosts_rule(const char *action, const std::string &entry, const char *selectors = "")
@@ -95,7 +96,10 @@ inline std::string group(const std::string &rules, const char *id = "apps",
 
 inline model::Policy policy_of(const std::string &groups)
 {
-	return policy::parse(text("source_groups: [", groups, "]"), policy::Syntax::yaml).value();
+	model::Policy read =
+		policy::parse(text("source_groups: [", groups, "]"), policy::Syntax::yaml).value();
+	read.asks_packet_order = false; // Only a policy with hosts has it.
+	return read;
 }
 
 struct World : Wire {

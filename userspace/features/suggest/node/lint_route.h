@@ -18,7 +18,7 @@ inline constexpr std::string_view lint_schema = R"({"title": "PolicyLint", "type
 "changes_traffic": {"type": "boolean", "description": "if false, no verdict changes"},
 "edits": {"type": "array", "description": "the other items of a list keep their order of evaluation", "items": {
 "title": "PolicyEdit", "type": "object", "properties": {"op": {"type": "string", "enum": ["set", "remove", "move"]},
-"path": {"type": "string"}, "value": {"type": ["string", "array"], "items": {"type": "string"}, "description": "of set"},
+"path": {"type": "string"}, "value": {"type": ["string", "array", "boolean"], "items": {"type": "string"}, "description": "of set"},
 "before": {"type": "string", "description": "of move: the path of the item that is then evaluated next"}},
 "optional": ["value", "before"]}}}}}}, "optional": ["fixes"]}}}})";
 // clang-format on

@@ -170,7 +170,7 @@ Result<std::optional<Item>> revision_of_unversioned(const state::Record &record,
 				[&](const Version &version) { return version.revision.id == id; }))
 		return std::nullopt;
 	const std::int64_t number = integer_of(fields, "revision");
-	auto whole = daemon::PolicyRecords(store).at(static_cast<std::uint64_t>(number));
+	auto whole = daemon::PolicyRecords(store).as_stored(static_cast<std::uint64_t>(number));
 	const auto confirmation = store.get(key::policy_confirmation);
 	if (!whole || !confirmation)
 		return tl::unexpected(whole ? confirmation.error() : whole.error());
