@@ -1,11 +1,9 @@
 // Compares random policies with hosts against a plain model: the DNS answer, the packets, explain and tests.
-#include "dataplane/flows/test_world.h"
 #include "policy/dns/connection.h"
-#include "features/dns/proxy/test_world.h"
+#include "properties/name_appliance.h"
 #include "properties/generate.h"
 #include "properties/random.h"
 #include "properties/shapes.h"
-#include "base/tls/test_hellos.h"
 
 #include <doctest/doctest.h>
 
@@ -80,7 +78,7 @@ PlainRule add_rule(Random &random, std::string &yaml)
 
 PlainPolicy random_hosts_policy(Random &random)
 {
-	PlainPolicy out{"dns_order: packet\nsource_groups:\n", {}};
+	PlainPolicy out{"source_groups:\n", {}};
 	for (std::uint32_t group = random.between(1, 4); group > 0; group--) {
 		const std::string network =
 			random.pick({"10.0.0.0/8", "10.0.0.0/24", "10.0.0.5", "10.0.1.0/24"});
@@ -107,56 +105,6 @@ PlainPolicy random_hosts_policy(Random &random)
 	return out;
 }
 
-// The DNS proxy and the packet pipeline, over the same maps.
-struct Appliance {
-	static constexpr std::size_t bank_count = 512;
-	names::test::World dns{{.client_queries_per_second = 0}};
-	dataplane::test::World wire{256};
-	std::uint16_t source_port = 0;
-
-	void enforce(const names::NameRules &rules, const policy::CompiledPolicy &compiled)
-	{
-		dns.enforce(names::NameRules()); // It keeps no grant.
-		dns.enforce(rules);
-		(void)dns.grants.take_updates();
-		const std::size_t bank = dns.generation & 1;
-		wire.config->hash_seed = 0;
-		wire.config->policy_node_limit = wire.config->policy_decision_limit = bank_count;
-		wire.nodes.resize(2 * bank_count);
-		wire.decisions.resize(2 * bank_count);
-		REQUIRE(std::max(compiled.node_count(), compiled.decisions().size()) <= bank_count);
-		compiled.write_nodes(std::span(wire.nodes).subspan(bank * bank_count, bank_count));
-		std::ranges::copy(compiled.decisions(), &wire.decisions[bank * bank_count]);
-		wire.active = {dns.generation, {compiled.root(), compiled.root()}};
-		std::ranges::fill(wire.lines, nw_flow_line{});
-		wire.events.all.clear();
-		wire.grants = dns.table;
-		wire.start();
-	}
-
-	// Sends a SYN and a ClientHello.
-	bool connects(std::uint32_t server, std::uint16_t port, const char *server_name)
-	{
-		namespace hellos = tls::test;
-		const std::string hello =
-			hellos::record(hellos::handshake(hellos::name_extension(server_name)));
-		wire.hops[dataplane::test::outside_hop].mtu_bytes = 9000;
-		dataplane::test::Frame spec{.destination = server,
-					    .source_port = static_cast<std::uint16_t>(++source_port | 0x8000),
-					    .destination_port = port,
-					    .protocol = NW_PROTOCOL_TCP,
-					    .payload_bytes = 0};
-		auto syn = bytes_of(spec);
-		spec.tcp_flags = NW_SEEN_ACK;
-		spec.payload_bytes = static_cast<std::uint16_t>(hello.size());
-		auto data = bytes_of(spec);
-		std::ranges::copy_backward(hello, data.end());
-		data[NW_ETHERNET_BYTES + NW_IPV4_MIN_BYTES + 7] = 1; // the sequence number
-		return wire.arrive(syn, 0).verdict == NW_VERDICT_forwarded_by_poller &&
-		       wire.arrive(data, 0).verdict == NW_VERDICT_forwarded_by_poller;
-	}
-};
-
 } // namespace
 
 TEST_CASE("the DNS answer, the packets, explain and tests agree with a plain model of hosts")
@@ -164,7 +112,7 @@ TEST_CASE("the DNS answer, the packets, explain and tests agree with a plain mod
 	constexpr std::uint32_t first_server = 0xc6336400, unknown_server = 0xc63364ff;
 	const Address client = ipv4(dataplane::test::client);
 	const policy::Surroundings around{{{ipv4(0x0a000000), 8}}, {.checks_server_names = true}};
-	Appliance appliance;
+	NameAppliance appliance;
 	for (std::uint32_t round = secure_getenv("NW_SOAK") ? 10'000 : 1000; round > 0; round--) {
 		Random random(seed_of_the_run() + round);
 		const PlainPolicy plain = random_hosts_policy(random);
