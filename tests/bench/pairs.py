@@ -114,7 +114,7 @@ def copy_s(count: int) -> float:
             if flow_count(pair.first) >= count:
                 break
             for number in range(first, first + FLOW_STEP):
-                sender.sendto(b"x", (socket.inet_ntoa(struct.pack("!I", 0x64400000 + number % 5000)), 2000 + number // 5000))
+                sender.sendto(b"x", (socket.inet_ntoa(struct.pack("!I", 0x64800000 + number % 5000)), 2000 + number // 5000))
                 if number % 100 == 0:
                     time.sleep(0.001)
         pair.boot(pair.second)

@@ -45,7 +45,7 @@ def fresh_name(domain: str = "allowed.test") -> str:
 
 
 def address_of(name: str) -> str:
-    return socket.inet_ntoa((0x64400000 + int(name.partition(".")[0][1:])).to_bytes(4))  # in dns_proxy.WORLD
+    return socket.inet_ntoa((0x64800000 + int(name.partition(".")[0][1:])).to_bytes(4))  # in dns_proxy.WORLD
 
 
 def _answer(asked: bytes, _unknown: bytes) -> list[bytes]:

@@ -15,11 +15,11 @@ from lab.hosts import CLIENT, FAR, PATIENCE_S, Host, TcpServer, answer_lines
 
 Json = dict[str, Any]
 PROXY, NEIGHBOUR = "10.0.0.1", "10.0.0.130"  # the client's second address, of another group
-WORLD = "100.64.0.0/10"  # the internet host has all of it
+WORLD = "100.128.0.0/10"  # the internet host has all of it
 A, CNAME, TXT, AAAA, OPT, HTTPS = 1, 5, 16, 28, 41, 65
 OK, FORMERR, SERVFAIL, NXDOMAIN = range(4)
 TRUNCATED, WEB, SHUT_S = 0x200, 80, 0.3
-_addresses = (f"100.64.{number // 250}.{1 + number % 250}" for number in itertools.count())
+_addresses = (f"100.128.{number // 250}.{1 + number % 250}" for number in itertools.count())
 
 
 def fresh_address() -> str:

@@ -1,6 +1,6 @@
 // Provides a DNS server and a client for tests of grants.
 //
-// `nw_resolver serve ADDRESS PORT` answers N.anything with the Nth address of 100.64.0.0/10.
+// `nw_resolver serve ADDRESS PORT` answers N.anything with the Nth address of 100.128.0.0/10.
 //
 // `nw_resolver rounds PROXY FIRST COUNT SUFFIX` resolves N.SUFFIX and connects at once. It prints how many
 // were reached, lost their first packet, and had no answer. The port is closed, so a reset shows that the SYN
@@ -21,7 +21,7 @@ using namespace neuwerk::names;
 
 namespace {
 
-constexpr std::uint32_t first_address = 0x64400000, address_count = 1 << 22;
+constexpr std::uint32_t first_address = 0x64800000, address_count = 1 << 22;
 constexpr unsigned batch_count = 64, client_count = 4;
 constexpr int timeout_ms = 900; // a SYN is sent again after a second
 

@@ -29,7 +29,7 @@ class FirstPackets(NamesTest):
         count, swaps, begin = 100_000 if SOAK else 1000, 0, time.monotonic()
         for part in range(10):
             self.enforce(group(by_name(rf"\.part{part}$")))
-            self.assertFalse(self.appliance.explain(socket.inet_ntoa((0x64400001 + part * count).to_bytes(4)), port=9)["allowed"])
+            self.assertFalse(self.appliance.explain(socket.inet_ntoa((0x64800001 + part * count).to_bytes(4)), port=9)["allowed"])
             words = self.appliance.client.command(BINARIES / "nw_resolver", "rounds", PROXY, 1 + part * count, count, f"part{part}")
             with subprocess.Popen(words, stdout=subprocess.PIPE, text=True) as clients:
                 while part % 2 and clients.poll() is None:

@@ -82,15 +82,15 @@ class Forgers(LanTest):
         for node, pattern in ((signer.take_records_of(victim), "."), (outsider, "."), (victim, "allowed$")):
             node.up().apply(document(group(by_name(pattern), network="0.0.0.0/0")))
         await_whole(self.nodes)
-        said = [(outsider, "a.allowed", "100.64.0.1"), (signer, "evil.net", "100.64.0.2"), (signer, "b.allowed", "169.254.169.254"),
-                (signer, "c.allowed", "100.64.0.3")]
+        said = [(outsider, "a.allowed", "100.128.0.1"), (signer, "evil.net", "100.128.0.2"), (signer, "b.allowed", "169.254.169.254"),
+                (signer, "c.allowed", "100.128.0.3")]
         for node, name, address in said:
             node.gate.run("ip", "address", "replace", FAR, "dev", "lo", check=True)
             with contextlib.closing(Upstream(node.gate, 5300)) as upstream:
                 upstream.add(name, address)
                 self.assertEqual(exchange(node.gate, query(name), node.address, node.address).addresses, [address])
         eventually(lambda: grants_of(victim) and "\ndns_shared_grants_refused_total 1\n" in victim.http("/metrics")[1], "all have come")
-        eventually(lambda: ("c.allowed", "100.64.0.3") in grants_of(victim), "the last one counts")
+        eventually(lambda: ("c.allowed", "100.128.0.3") in grants_of(victim), "the last one counts")
         self.assertEqual(len(grants_of(victim)), 1)
 
 

@@ -7,7 +7,7 @@ from lab.hosts import APPLIANCE, FAR
 from lab.service import HTTP, HTTPS, NAME, OTHER_NAME, RESET, ServiceTest, document, intercept, request, tls_rule
 
 # Nothing answers at these addresses, so a connection that works went to another one.
-STRANGER, STRANGER6 = "100.64.0.66", "2001:db8:f::66"
+STRANGER, STRANGER6 = "100.128.0.66", "2001:db8:f::66"
 HELLO = (200, f"hello {APPLIANCE}".encode())
 
 
@@ -24,7 +24,7 @@ class AnyResolver(ServiceTest):
         cls.appliance.internet.run("nft", f"""add table inet t; add chain inet t in {{ type filter hook prerouting priority 0; }}
                                               add rule inet t in ip daddr {STRANGER} counter drop
                                               add rule inet t in ip6 daddr {STRANGER6} counter drop
-                                              add rule inet t in ip daddr 100.64.0.67 tcp dport 443 reject with tcp reset""", check=True)
+                                              add rule inet t in ip daddr 100.128.0.67 tcp dport 443 reject with tcp reset""", check=True)
 
     def tearDown(self):
         self.assertEqual(self.appliance.internet.run("nft", "list table inet t").stdout.count("packets 0 "), 2)
@@ -68,18 +68,18 @@ class AnyResolver(ServiceTest):
         self.finding(sni="missing.origin.test", reason="upstream_failed")
 
     def test_a_dead_or_denied_address_of_the_name_is_skipped(self):
-        self.upstream.zone["many.origin.test"] = [address_record("many.origin.test", each) for each in (STRANGER, "100.64.0.67", FAR)]
+        self.upstream.zone["many.origin.test"] = [address_record("many.origin.test", each) for each in (STRANGER, "100.128.0.67", FAR)]
         self.enforce(rule("not-there", "deny", dst_ips=[STRANGER]), allow("many.origin.test"))
-        self.assertEqual(self.fetch("many.origin.test", "100.64.0.68"), HELLO)
+        self.assertEqual(self.fetch("many.origin.test", "100.128.0.68"), HELLO)
 
     def test_an_open_address_needs_no_proxy_for_any_allowed_name(self):
         for more in ([], [tls_rule("ads", "deny", sni=["ads.test"])]):
-            self.enforce(*more, allow(NAME), allow("unasked.origin.test"), rule("partner", "allow", dst_ips=["100.64.0.9"]))
+            self.enforce(*more, allow(NAME), allow("unasked.origin.test"), rule("partner", "allow", dst_ips=["100.128.0.9"]))
             self.resolve()
             proxied = self.appliance.count("passed_to_proxy")
             self.assertEqual(self.fetch("unasked.origin.test", FAR), HELLO)
             self.assertEqual(request(self.dial(HTTP), host="unasked.origin.test"), HELLO)
-            self.assertEqual(self.fetch(OTHER_NAME, "100.64.0.9"), HELLO)
+            self.assertEqual(self.fetch(OTHER_NAME, "100.128.0.9"), HELLO)
             self.assertRaises(RESET, self.fetch, OTHER_NAME, FAR)
             self.assertEqual(self.appliance.count("passed_to_proxy"), proxied)
 
@@ -95,22 +95,22 @@ class AnyResolver(ServiceTest):
     def test_audit_mode_proxies_nothing_and_reports_only_unlisted_names(self):
         self.enforce(allow(NAME), rule("rest", "deny"), mode="audit")
         proxied = self.appliance.count("passed_to_proxy")
-        for name, address in ((NAME, "100.64.0.10"), (OTHER_NAME, "100.64.0.11")):
+        for name, address in ((NAME, "100.128.0.10"), (OTHER_NAME, "100.128.0.11")):
             self.assertEqual([self.fetch(name, address), request(self.dial(HTTP, address), host=name)], [HELLO, HELLO])
-        self.dial(HTTPS, "100.64.0.12").sendall(b"SSH-2.0-client\r\n")
-        self.findings([{"dst_ip": "100.64.0.12"}, *({"sni": OTHER_NAME, "dst_port": port, "audited": True} for port in (HTTP, HTTPS))])
-        self.assertNotIn("100.64.0.10", self.appliance.ctl_run("audit", "list").stdout)
+        self.dial(HTTPS, "100.128.0.12").sendall(b"SSH-2.0-client\r\n")
+        self.findings([{"dst_ip": "100.128.0.12"}, *({"sni": OTHER_NAME, "dst_port": port, "audited": True} for port in (HTTP, HTTPS))])
+        self.assertNotIn("100.128.0.10", self.appliance.ctl_run("audit", "list").stdout)
         self.assertIn(OTHER_NAME, self.appliance.ctl_run("policy", "suggest").stdout)
         self.assertEqual(self.appliance.count("passed_to_proxy"), proxied)
 
     def test_without_the_key_the_finding_and_explain_suggest_it(self):
         self.appliance.apply(document(allow(NAME)))
-        self.assertRaises(TimeoutError, self.dial, HTTPS, "100.64.0.13", 0.3)
-        self.assertIn("any_resolver: true on group apps", self.finding(dst_ip="100.64.0.13")["detail"])
-        for words in (("audit", "list"), ("explain", "--from", "10.0.0.2", "--to", "100.64.0.13", "--proto", "tcp", "--dport", "443")):
+        self.assertRaises(TimeoutError, self.dial, HTTPS, "100.128.0.13", 0.3)
+        self.assertIn("any_resolver: true on group apps", self.finding(dst_ip="100.128.0.13")["detail"])
+        for words in (("audit", "list"), ("explain", "--from", "10.0.0.2", "--to", "100.128.0.13", "--proto", "tcp", "--dport", "443")):
             self.assertIn("any_resolver", self.appliance.ctl_run(*words).stdout)
         self.enforce(allow(NAME))
-        self.assertNotIn("hint", self.appliance.explain("100.64.0.13", port=HTTPS))
+        self.assertNotIn("hint", self.appliance.explain("100.128.0.13", port=HTTPS))
 
 
 if __name__ == "__main__":

@@ -9,7 +9,7 @@ from lab.service import FAR6, HTTP, HTTPS, NAME, RESET, ServiceTest, document, i
 
 WEB = rule("web", "allow", hosts=["*.origin.test"], dst_ports=[HTTP, HTTPS])
 CLOSED, CLOSED6 = "192.0.2.66", "2001:db8:f::66"  # No name has these addresses.
-REFUSING, REFUSING6 = "100.64.0.11", "2001:db8:f::11"  # A test that opened FAR would leave no first connection to the others.
+REFUSING, REFUSING6 = "100.128.0.11", "2001:db8:f::11"  # A test that opened FAR would leave no first connection to the others.
 
 
 class ClientAddressTest(ServiceTest):
@@ -47,7 +47,7 @@ class Exempt(ClientAddressTest):
 
     def test_an_exempt_network_sees_the_client_and_others_the_snat_address(self):
         self.check_first_and_later(CLIENT, FAR, CLOSED)
-        name = self.name_for("100.64.0.9")
+        name = self.name_for("100.128.0.9")
         self.assertEqual(self.seen(self.dial(HTTP, CLOSED), name), (APPLIANCE, True))
 
     def test_an_ipv6_server_sees_the_client(self):
@@ -72,7 +72,7 @@ class Exempt(ClientAddressTest):
 
     def test_a_segment_from_outside_does_not_reach_the_connection_of_a_client(self):
         self.enforce(WEB)
-        name, connection = self.name_for("100.64.0.10"), self.dial(HTTP, CLOSED)
+        name, connection = self.name_for("100.128.0.10"), self.dial(HTTP, CLOSED)
         self.assertEqual(request(connection, host=name)[0], 200)
         outsider, dropped = self.appliance.internet, self.appliance.count("dropped_no_flow")
         ip(outsider, f"address add {CLIENT}/32 dev lo")

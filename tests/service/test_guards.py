@@ -23,8 +23,8 @@ class Guards(ServiceTest):
 
     def new_host(self):
         number = next(NUMBERS)
-        self.upstream.add(f"n{number}.origin.test", f"100.64.0.{number}", 300)
-        return f"n{number}.origin.test", f"100.64.0.{number}"
+        self.upstream.add(f"n{number}.origin.test", f"100.128.0.{number}", 300)
+        return f"n{number}.origin.test", f"100.128.0.{number}"
 
     def can_read(self, name, address):
         with contextlib.suppress(*RESET):

@@ -71,7 +71,7 @@ class Parent(ServiceTest):
     def test_a_name_does_not_lead_the_parent_to_a_denied_address(self):
         self.enforce(rule("far", "deny", dst_ips=[FAR]), intercept("web", ports=(HTTP, HTTPS)))
         for url in (f"http://{NAME}/", f"https://{NAME}/"):
-            self.assertNotIn("hello", self.curl(url, address="100.64.0.5").stdout + self.fetch(url))
+            self.assertNotIn("hello", self.curl(url, address="100.128.0.5").stdout + self.fetch(url))
         self.assertEqual(self.plain.peers + self.origin.peers, [])
 
     def test_a_probe_uses_it(self):

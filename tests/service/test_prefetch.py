@@ -11,7 +11,7 @@ from lab.ipv6 import ip
 from lab.service import HTTP, HTTPS, NAME, OTHER_NAME, RESET, ServiceTest, document, request
 
 LINES = 7000
-CLOSED = "100.64.200.1"  # No name has this address.
+CLOSED = "100.128.200.1"  # No name has this address.
 
 
 def allow(name: str, *hosts: str, ports: tuple[int, ...] = (LINES,)) -> Json:

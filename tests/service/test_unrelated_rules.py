@@ -14,8 +14,8 @@ class UnrelatedRules(ServiceTest):
 
     def test_a_deny_by_name_spares_other_names_at_its_address(self):
         denied = ["bad.origin.test", "six.origin.test"]
-        self.upstream.add(denied[0], "100.64.0.5", 300)
-        for name, address in zip(denied, ("100.64.0.5", FAR6), strict=True):
+        self.upstream.add(denied[0], "100.128.0.5", 300)
+        for name, address in zip(denied, ("100.128.0.5", FAR6), strict=True):
             self.enforce(ADS, default="allow")
             self.resolve(denied[0])
             self.resolve(denied[1], AAAA)
@@ -45,9 +45,9 @@ class UnrelatedRules(ServiceTest):
     def check_new_rules(self, before, added, ends):
         """The verdict on the last connection shows that the open ones were evaluated again."""
         self.enforce(*before, default="allow")
-        connection, last = self.connect(trust=self.root), self.connect(address="100.64.0.6", trust=self.root)
+        connection, last = self.connect(trust=self.root), self.connect(address="100.128.0.6", trust=self.root)
         request(connection)
-        policy = document(rule("last", "deny", dst_ips=["100.64.0.6"], tls={"sni": [NAME]}), *added, default="allow")
+        policy = document(rule("last", "deny", dst_ips=["100.128.0.6"], tls={"sni": [NAME]}), *added, default="allow")
         predicted = json.loads(self.appliance.ctl_run("-o", "json", "policy", "diff", "-", input=json.dumps(policy)).stdout)["ending_flows"]
         self.assertEqual(connection.getsockname()[1] in [flow["source_port"] for flow in predicted], ends)
         self.appliance.apply(policy)
