@@ -9,6 +9,7 @@ from lab.pair import Pair
 from lab.pair_traffic import POLICY
 from lab.released_files import pack, read_json, set_clock, unpack, write_json
 
+NAME = "released-pair"  # keepalived.conf has the paths of this pair.
 FILES = ("config.yaml", "keepalived.conf", "secrets", "state")
 
 
@@ -20,7 +21,7 @@ def restore(pair: Pair, folder: Path) -> None:
 
 
 def write(folder: Path) -> None:
-    with Pair("released-pair") as pair:
+    with Pair(NAME) as pair:
         pair.start(POLICY)
         write_json(folder / "pair.json", {"time_s": int(time.time()), "policy": pair.first.ctl("policy", "get")})
         for node in reversed(pair.nodes):

@@ -20,20 +20,24 @@ SHARING_S = 2
 
 
 class Upgrade(unittest.TestCase):
-    def start_old_pair(self, pair):
+    def start_old_pair(self, pair, release):
         if PREVIOUS:
             with mock.patch("lab.appliance.BINARIES", Path(PREVIOUS).resolve()):
                 return pair.start(POLICY)
-        released_pair.restore(pair, PAIR_RELEASES[-1])
+        released_pair.restore(pair, release)
         for node in pair.nodes:
             pair.boot(node)
         pair.await_healthy()
-        return self.assertEqual(lost(read_json(PAIR_RELEASES[-1] / "pair.json")["policy"], pair.second.ctl("policy", "get")), [])
+        return self.assertEqual(lost(read_json(release / "pair.json")["policy"], pair.second.ctl("policy", "get")), [])
 
     def test_no_connection_is_lost(self):
-        pair = self.enterContext(Pair("pair-upgrade"))
-        self.start_old_pair(pair)
-        traffic = self.enterContext(Traffic(pair))
+        for release in [None] if PREVIOUS else PAIR_RELEASES:
+            with self.subTest(release=release), Pair(released_pair.NAME) as pair:
+                self.start_old_pair(pair, release)
+                with Traffic(pair) as traffic:
+                    self.upgrade(pair, traffic)
+
+    def upgrade(self, pair, traffic):
         traffic.open_all(idle_count=10, busy_count=1)
         time.sleep(SHARING_S)
         for node in pair.nodes if PREVIOUS else ():
@@ -42,7 +46,8 @@ class Upgrade(unittest.TestCase):
             pair.await_healthy()
             self.assertEqual(traffic.failures(), {}, f"the programs of node {node.number}")
         for node in pair.nodes:
-            eventually(lambda node=node: f"this node is out of date: {ADVICE}" in node.ctl_run("status").stdout, "status names the command", TIMEOUT_S)
+            if "/ready/failover" in node.keepalived_config.read_text():  # format 1
+                eventually(lambda node=node: f"this node is out of date: {ADVICE}" in node.ctl_run("status").stdout, "status names the command", TIMEOUT_S)
             node.gate.run(*node.ctl_words("pair", "setup", "--config", node.directory / "config.yaml", "--keepalived-config", node.keepalived_config), check=True)
             node.keepalived.stop()
             node.start_keepalived()

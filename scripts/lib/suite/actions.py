@@ -9,7 +9,7 @@ from .commands import BUILD, ROOT
 from .runner import Batch, Runner
 
 Action = Callable[[Runner], None]
-LAST_RELEASE = "9c8df257"
+LAST_RELEASE = "a7187f3e"
 
 
 def command(*words: str, packages: str = "offline") -> Action:
