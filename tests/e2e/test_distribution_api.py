@@ -113,6 +113,9 @@ class Roles(FleetTest):
         self.assertTrue(control.lets_only(OTHER))
         node.await_version(control.push(opening(WEB)))
         self.assertIn("source of truth", control.log())
+        self.assertEqual(control.api("POST", "/reload")[1]["Changes"], [])
+        with open(control.config["policy"]["file"], "a") as file:
+            file.write("\n")
         self.assertIn("rule:clients/tcp-8000 added", control.api("POST", "/reload")[1]["Changes"])
         node.await_version(4)
 

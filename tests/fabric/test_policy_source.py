@@ -149,7 +149,7 @@ class OneNode(SourceTest, KnotTest):
         self.assertTrue(any(b"poll_secs" in text for text in texts))
         self.assertFalse(any(SECRET.encode() in text for text in texts))
 
-    def test_slow_an_edit_survives_a_restart_and_a_reload_discards_it(self) -> None:
+    def test_slow_an_edit_survives_a_restart_and_a_reload(self) -> None:
         node = self.https_node()
         await_ports([node.up()], 80)
         change(node, "PUT", "/policy", allowing(22))
@@ -157,11 +157,14 @@ class OneNode(SourceTest, KnotTest):
         node.up()
         self.await_polls(2)
         self.assertEqual(ports_of(node), [22])
-        self.assertEqual(node.api("POST", "/reload")[0], 200)
-        await_ports([node], 80)
-        node.api("POST", "/reload")
-        self.await_polls(2)
-        self.assertEqual(sources_of(node), ["url", "admin-api", "url"])
+        status, _, headers = node.api("POST", "/reload")
+        self.await_polls(3)
+        self.assertEqual((status, ports_of(node)), (200, [22]))
+        for said in (headers["X-Neuwerk-Warning"], node.log(), str(node.check("policy_source"))):
+            self.assertIn("run `neuwerkctl policy rollback 1`", said)
+        node.ctl("policy", "rollback", 1)
+        eventually(lambda: node.check("policy_source") == (True, None), "the warning ends")
+        self.assertEqual((ports_of(node), sources_of(node)), ([80], ["url", "admin-api", "rollback"]))
         del node.config["policy"]["url"]
         node.write_config()
         node.api("POST", "/reload")

@@ -11,7 +11,7 @@ policy:
   default: deny
   # The internal networks that this appliance protects. Default: the networks of the inside ports.
   # internal_cidr: [10.0.0.0/8]
-  # neuwerkd loads this file at startup if no policy has been applied yet, and on reload (SIGHUP).
+  # neuwerkd loads this file at startup if no policy has been applied yet, and on reload (SIGHUP) if it was edited.
   # file: /etc/neuwerk/policy.yaml
 
 dataplane:

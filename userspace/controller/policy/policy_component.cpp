@@ -109,6 +109,16 @@ void PolicyComponent::on_reload(std::function<void()> hook)
 	reload_hooks_.push_back(std::move(hook));
 }
 
+void PolicyComponent::add_reload_warning(std::function<std::string()> warning)
+{
+	reload_warnings_.push_back(std::move(warning));
+}
+
+void PolicyComponent::guard_reloads(PolicyController::KeepsRevision keeps)
+{
+	keeps_revision_ = std::move(keeps);
+}
+
 Result<PolicyWritten> PolicyComponent::reload()
 {
 	return policies_.writer().call([this] { return reload_on_writer(); });
@@ -117,15 +127,18 @@ Result<PolicyWritten> PolicyComponent::reload()
 Result<PolicyWritten> PolicyComponent::reload_on_writer()
 {
 	auto applied = read_config_for_reload(context_).and_then(
-		[this](const Config &fresh) { return controller_.reload(fresh); });
+		[this](const Config &fresh) { return controller_.reload(fresh, keeps_revision_); });
 	if (!applied) {
 		log::error(text("reload refused, nothing changed: ", applied.error().what));
 		return applied;
 	}
-	for (const std::string &warning : applied->warnings)
-		log::warning(warning);
 	for (const auto &hook : reload_hooks_)
 		hook();
+	for (const auto &source : reload_warnings_)
+		if (std::string warning = source(); !warning.empty())
+			applied->warnings.push_back(std::move(warning));
+	for (const std::string &warning : applied->warnings)
+		log::warning(warning);
 	log::info(
 		"reloaded the policy section and the certificate; other sections take effect with a restart");
 	return applied;

@@ -25,6 +25,10 @@ public:
 	[[nodiscard]] Result<PolicyWritten> reload();
 	// `hook` runs after each successful reload. Call this before the start.
 	void on_reload(std::function<void()> hook);
+	// `warning` runs after those hooks. Unless its result is empty, the log and the answer include it.
+	void add_reload_warning(std::function<std::string()> warning);
+	// `keeps` decides whether a reload leaves policy.file unapplied. Call this before the start.
+	void guard_reloads(PolicyController::KeepsRevision keeps);
 
 	[[nodiscard]] PolicyController &controller() // for the control thread
 	{
@@ -45,6 +49,8 @@ private:
 	Context &context_;
 	std::function<bool()> leads_ = [] { return true; };
 	std::vector<std::function<void()>> reload_hooks_;
+	std::vector<std::function<std::string()>> reload_warnings_;
+	PolicyController::KeepsRevision keeps_revision_;
 	Generations generations_;
 	PolicyFileCache cache_;
 	std::optional<PolicyRecords> records_;

@@ -80,13 +80,14 @@ Result<PolicyWritten> PolicyController::write(const PolicyWrite &write)
 	return written;
 }
 
-Result<PolicyWritten> PolicyController::reload(const Config &fresh)
+Result<PolicyWritten> PolicyController::reload(const Config &fresh, const KeepsRevision &keeps)
 {
-	if (!fresh.policy.file.empty()) {
+	const bool has_file = !fresh.policy.file.empty();
+	const auto document = has_file ? deps_.files.read(fresh.policy.file) : Result<std::string>();
+	if (!document)
+		return in_context("policy.file", document.error());
+	if (has_file && !(keeps && keeps(fresh.policy, *document))) {
 		PolicyWrite write{.document = {}, .author = daemon_author, .message = {}};
-		const auto document = deps_.files.read(fresh.policy.file);
-		if (!document)
-			return in_context("policy.file", document.error());
 		write.document = *document;
 		write.is_yaml = policy::syntax_of(write.document) == policy::Syntax::yaml;
 		write.source = "file";

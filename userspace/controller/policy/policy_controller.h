@@ -74,8 +74,11 @@ public:
 	{
 		return writer_.reset(id, author, request);
 	}
+	// Gets the new policy section and the content of its file. Returns true if the current revision
+	// stays.
+	using KeepsRevision = std::function<bool(const PolicyConfig &, const std::string &file)>;
 	// Applies the policy section of `fresh`, and its policy.file if set. Other sections need a restart.
-	[[nodiscard]] Result<PolicyWritten> reload(const Config &fresh);
+	[[nodiscard]] Result<PolicyWritten> reload(const Config &fresh, const KeepsRevision &keeps = {});
 	// Calls retry(), rolls back an unconfirmed revision, updates the cache and recompiles patched tables.
 	void tick();
 	[[nodiscard]] bool needs_tick() const; // false: tick() would do no more than retry()

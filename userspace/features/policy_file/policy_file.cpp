@@ -2,6 +2,7 @@
 #include "features/policy_file/policy_file.h"
 
 #include "base/log.h"
+#include "base/printable.h"
 #include "base/text.h"
 #include "base/timestamps.h"
 
@@ -37,12 +38,14 @@ Result<std::string> stored_form(const std::string &file, const PolicyConfig &con
 PolicyFile::PolicyFile(Context &context, PolicyComponent &policy, ClusterNode &cluster)
     : context_(context), policy_(policy), cluster_(cluster)
 {
-	policy.on_reload([this] { compare(false); });
+	policy.guard_reloads(std::bind_front(&PolicyFile::keeps_revision, this));
+	policy.on_reload([this] { finish_reload(); });
+	policy.add_reload_warning([this] { return has_kept_edit_ ? warning_ : ""; });
 }
 
 Result<> PolicyFile::start(Phase phase)
 {
-	if (phase != Phase::catch_up || context_.config.policy.file.empty() || context_.config.subscription)
+	if (phase != Phase::catch_up || context_.config.subscription)
 		return {};
 	context_.loop.every(retry_period, [this] {
 		const bool may_be_resolved =
@@ -52,6 +55,7 @@ Result<> PolicyFile::start(Phase phase)
 			policy_.policies().writer().post([this] { compare(awaits_leader_); });
 	});
 	return policy_.policies().writer().call([this] {
+		digests_ = context_.files.read(digest_path()).value_or("");
 		compare(true);
 		return Result<>();
 	});
@@ -66,7 +70,7 @@ void PolicyFile::compare(bool may_load)
 	compared_revision_ = policy_.controller().current_record().revision;
 	const std::string warning =
 		loaded ? "" : text("policy.file ", path, " was not loaded: ", loaded.error().what);
-	if (std::exchange(warning_, warning) != warning && !loaded)
+	if (std::exchange(warning_, warning) != warning && !loaded && !has_kept_edit_)
 		log::warning(warning);
 }
 
@@ -76,23 +80,20 @@ Result<> PolicyFile::load_if_edited(bool may_load)
 	const auto file = context_.files.read(config.policy.file);
 	if (!file)
 		return tl::unexpected(file.error());
-	const std::string digest_path = config.paths.state + "/policy-file.digest";
-	const std::string digests = context_.files.read(digest_path).value_or("");
-	if (digests.starts_with(digest_line(*file)))
-		return {};
+	if (digests_.starts_with(digest_line(*file)))
+		return has_kept_edit_ ? report_kept_edit(config.policy, *file) : Result<>();
 	const auto document = stored_form(*file, config.policy);
 	const auto current = policy_.policies().policy();
 	if (!document || !current)
 		return tl::unexpected(document ? current.error() : document.error());
-	const bool is_its_source = is_from_a_file(*current) &&
-				   (is_only_writer() || digests.ends_with(digest_line(current->document)));
+	const bool is_its_source = is_source_of(*current);
 	if (*document != current->document &&
-	    (is_its_source || !digests.empty() || !is_superseded(*document, *current))) {
+	    (is_its_source || !digests_.empty() || !is_superseded(*document, *current))) {
 		if (!may_load || !is_its_source)
 			return fail(ErrorKind::conflict,
 				    text("it differs from revision ", current->revision, ", which came from ",
 					 is_from_a_file(*current) ? "another file" : current->source,
-					 "; a reload would replace that revision with the file"));
+					 "; the file is new to this node, so a reload applies it"));
 		if (cluster_.cluster() && cluster_.cluster()->raft_view().leader.empty())
 			return fail(ErrorKind::unavailable, "the cluster has no leader yet");
 		const auto written = policy_.controller().write(
@@ -107,11 +108,89 @@ Result<> PolicyFile::load_if_edited(bool may_load)
 		for (const std::string &warning : written->warnings)
 			log::warning(warning);
 	}
-	if (const auto saved =
-		    write_whole(context_.files, digest_path, digest_line(*file) + digest_line(*document));
-	    !saved)
-		log::warning("policy.file: " + saved.error().what);
+	remember(digest_line(*file) + digest_line(*document));
 	return {};
+}
+
+// The file is written again over its own revision, because policy.default may have changed.
+bool PolicyFile::keeps_revision(const PolicyConfig &fresh, const std::string &file)
+{
+	const auto current = policy_.policies().policy();
+	const bool keeps = fresh.file == policy_.controller().config().policy.file && current &&
+			   current->revision != 0 &&
+			   (digests_.starts_with(digest_line(file)) ? !is_source_of(*current)
+								    : was_applied_since_edit(fresh, file));
+	reloaded_ = Reloaded{digest_line(file), keeps};
+	if (keeps && !digests_.starts_with(reloaded_->file_digest))
+		remember(reloaded_->file_digest + digest_line(stored_form(file, fresh).value_or("")));
+	return keeps;
+}
+
+// Another member or `policy apply` may have loaded this version of the file. The time of the inode is used,
+// because a copy can keep an old modification time.
+bool PolicyFile::was_applied_since_edit(const PolicyConfig &config, const std::string &file) const
+{
+	struct stat status {};
+	const auto history = policy_.policies().policy_history();
+	if (!history || history->empty() || stat(config.file.c_str(), &status) != 0)
+		return false;
+	const std::int64_t edited_ms = status.st_ctim.tv_sec * 1000 + status.st_ctim.tv_nsec / 1'000'000;
+	std::optional<Result<std::string>> document;
+	for (const PolicyRecord &each : std::span(*history).subspan(1)) {
+		if (parse_time_ms(each.time).value_or(0) < edited_ms)
+			continue;
+		const auto record = policy_.policies().policy_at(each.revision);
+		if (!document)
+			document = stored_form(file, config);
+		if (record && (record->yaml.empty() ? *document == record->document : record->yaml == file))
+			return true;
+	}
+	return false;
+}
+
+void PolicyFile::finish_reload()
+{
+	auto reloaded = std::exchange(reloaded_, std::nullopt);
+	if (policy_.controller().config().policy.file.empty()) // It is left from a refused reload.
+		reloaded.reset();
+	has_kept_edit_ = reloaded && reloaded->keeps_revision;
+	if (reloaded && !has_kept_edit_)
+		remember(reloaded->file_digest +
+			 digest_line(policy_.policies().policy().value_or(PolicyRecord()).document));
+	compare(false);
+}
+
+Result<> PolicyFile::report_kept_edit(const PolicyConfig &config, const std::string &file)
+{
+	const auto current = policy_.policies().policy();
+	if (!current)
+		return tl::unexpected(current.error());
+	has_kept_edit_ = current->mode != "enforce" || (!digests_.ends_with(digest_line(current->document)) &&
+							stored_form(file, config) != current->document);
+	if (!has_kept_edit_)
+		return {};
+	return fail(ErrorKind::conflict,
+		    text("it is unchanged, so revision ", current->revision, " by ",
+			 printable(current->author),
+			 " stays; to return to the file, run `neuwerkctl policy apply ", config.file, '`'));
+}
+
+bool PolicyFile::is_source_of(const PolicyRecord &current) const
+{
+	return is_from_a_file(current) &&
+	       (is_only_writer() || digests_.ends_with(digest_line(current.document)));
+}
+
+std::string PolicyFile::digest_path() const
+{
+	return context_.config.paths.state + "/policy-file.digest";
+}
+
+void PolicyFile::remember(std::string digests)
+{
+	digests_ = std::move(digests);
+	if (const auto saved = write_whole(context_.files, digest_path(), digests_); !saved)
+		log::warning("policy.file: " + saved.error().what);
 }
 
 // Without a digest, as after an upgrade, a file counts as unedited if it is older than the current revision

@@ -41,8 +41,10 @@ Poll Follower::poll()
 		done = Poll{Outcome::failed, has_policy_ ? period_ : std::min(period_, first_retry),
 			    printable(done.error().what.substr(0, error_limit_bytes))};
 	is_forced_ = is_forced_ && done->outcome == Outcome::waiting;
-	if (const auto history = read_history())
+	if (const auto history = read_history()) {
 		done->matching_revision = matching_revision(*history);
+		done->loaded_revision = history->loaded_revision;
+	}
 	return *done;
 }
 
@@ -110,6 +112,8 @@ Result<std::optional<std::string>> Follower::download()
 
 Result<Poll> Follower::act(const History &history, const std::optional<std::string> &document)
 {
+	const bool is_edited = !history.loaded.empty() && matching_revision(history) == 0;
+	is_forced_ = is_forced_ && !is_edited;
 	const Decision decision =
 		is_forced_ ? Decision::apply : decide(seen_, history.loaded, progress_.was_current);
 	if (decision == Decision::current) {
@@ -129,13 +133,14 @@ Result<Poll> Follower::act(const History &history, const std::optional<std::stri
 	if (decision == Decision::outdated)
 		return fail(ErrorKind::conflict,
 			    text("the server sends a version that revision ", history.loaded_revision,
-				 " has replaced; to return to it, upload it again or reload neuwerkd"));
+				 " has replaced; to return to it, upload it again",
+				 is_edited ? "" : " or reload neuwerkd"));
 	if (decision == Decision::hold && progress_.held_count < hold_poll_count) {
 		progress_.held_count++;
 		return Poll{Outcome::waiting, period_,
 			    text("the server sends a version that may be older than revision ",
 				 history.loaded_revision, "; it is applied if it stays for ", hold_poll_count,
-				 " polls, or at a reload")};
+				 " polls", is_edited ? "" : ", or at a reload")};
 	}
 	// Within one period, the first member has polled too. All members poll at once when they start.
 	const Duration delay = history.rank == 0 || is_forced_

@@ -22,6 +22,7 @@ struct Poll {
 	std::string error = {}; // why the document is not applied
 	// The current revision, if its policy is that of the version that was loaded last. Otherwise 0.
 	std::uint64_t matching_revision = 0;
+	std::uint64_t loaded_revision = 0; // of the version that was loaded last
 };
 
 // For one thread.
@@ -44,7 +45,8 @@ public:
 	};
 	Follower(const SourceConfig &config, Dependencies deps);
 
-	// The next poll applies the document even if it is unchanged or outdated.
+	// The next poll applies the document even if it is unchanged or outdated, unless the policy was
+	// edited since the last version.
 	void force();
 	[[nodiscard]] Poll poll();
 

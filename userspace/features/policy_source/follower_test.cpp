@@ -156,6 +156,22 @@ TEST_CASE("a replaced version returns only with a later time or at a reload")
 	CHECK(cluster.documents() == Texts{"a", "b", "a"});
 }
 
+TEST_CASE("a reload keeps an edit until the document is new")
+{
+	FakeCluster cluster;
+	FakeMember one{cluster}, lagging{cluster};
+	one.poll();
+	one.serve("b", 200);
+	cluster.edit("closed");
+	for (FakeMember *member : {&one, &lagging}) {
+		member->follower.force();
+		CHECK(member->poll(30).loaded_revision == 2);
+	}
+	CHECK(cluster.documents() == Texts{"a", "b", "closed"});
+	one.serve("c", 300);
+	CHECK(cluster.documents().back() == "c");
+}
+
 TEST_CASE("without Last-Modified, alternating answers and a lagging mirror undo nothing")
 {
 	FakeCluster cluster;

@@ -45,6 +45,14 @@ PolicySource::PolicySource(Context &context, PolicyComponent &policy, ClusterNod
 		else
 			log::error("policy.url was not reloaded: " + fresh.error().what);
 	});
+	policy.add_reload_warning([this] {
+		const auto status = thread_->status();
+		const PolicyRecord &current = policy_.controller().current_record();
+		return status.loaded_revision != 0 && status.is_edited(current)
+			       ? "policy.url: an unchanged document is not applied again: " +
+					 status.edit_warning(current)
+			       : "";
+	});
 }
 
 PolicySource::~PolicySource() = default;

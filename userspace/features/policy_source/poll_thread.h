@@ -21,7 +21,7 @@ public:
 			 LeaderlessNode &leaderless);
 
 	// Follows the policy.url of `config` from now on, which may be empty. A reload applies the document
-	// even if it is unchanged.
+	// as Follower::force() describes.
 	void configure(const Config &config, bool is_reload);
 	// Call it once, when the records are open.
 	void start();

@@ -13,6 +13,7 @@ void SourceStatus::record(const Poll &poll, std::int64_t now_ms)
 {
 	poll_counts.at(static_cast<std::size_t>(poll.outcome))++;
 	matching_revision = poll.matching_revision;
+	loaded_revision = poll.loaded_revision;
 	if (poll.outcome == Outcome::unchanged || poll.outcome == Outcome::applied)
 		last_success_ms = now_ms;
 	if (poll.outcome != Outcome::waiting || !poll.error.empty())
@@ -24,6 +25,16 @@ bool SourceStatus::is_edited(const api::PolicyRecord &current) const
 	return current.revision != 0 && current.source != url_source && current.revision != matching_revision;
 }
 
+std::string SourceStatus::edit_warning(const api::PolicyRecord &current) const
+{
+	const std::string stays = text("revision ", current.revision, " by ", printable(current.author),
+				       " did not come from ", url, ", whose next version overwrites it");
+	return loaded_revision == 0
+		       ? stays
+		       : text(stays, "; to return to the document now, run `neuwerkctl policy rollback ",
+			      loaded_revision, '`');
+}
+
 // The check never fails, because an outage of the source would otherwise take all nodes out of service.
 void SourceStatus::add_checks(daemon::Checks &checks, const api::PolicyRecord &current) const
 {
@@ -33,9 +44,7 @@ void SourceStatus::add_checks(daemon::Checks &checks, const api::PolicyRecord &c
 					    error.empty() ? "" : ": ", error);
 	std::string warning = error.empty() ? "" : text(url, " was not applied: ", error);
 	if (is_edited(current))
-		warning += text(warning.empty() ? "" : "; ", "revision ", current.revision, " by ",
-				printable(current.author), " did not come from ", url,
-				", whose next version overwrites it");
+		warning += text(warning.empty() ? "" : "; ", edit_warning(current));
 	const std::string detail =
 		last_success_ms == 0 ? text("waiting for ", url)
 				     : text(url, ", checked at ", format_time_s(last_success_ms / 1000));

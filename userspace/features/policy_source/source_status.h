@@ -12,12 +12,14 @@ struct SourceStatus {
 	std::string url = {}; // without its query; empty: this node follows none
 	std::string error = {};
 	std::int64_t last_success_ms = 0; // Unix time; 0: never since the start
-	std::uint64_t matching_revision = 0;
+	std::uint64_t matching_revision = 0, loaded_revision = 0;
 	std::array<std::uint64_t, 4> poll_counts = {}; // by Outcome
 
 	void record(const Poll &poll, std::int64_t now_ms);
 	// Returns true if the policy of `current` did not come from the URL.
 	[[nodiscard]] bool is_edited(const api::PolicyRecord &current) const;
+	// Says that the edit stays, and how to discard it.
+	[[nodiscard]] std::string edit_warning(const api::PolicyRecord &current) const;
 
 	void add_checks(daemon::Checks &checks, const api::PolicyRecord &current) const;
 	void add_metrics(daemon::MetricsPage &page, bool is_edited) const;

@@ -52,7 +52,7 @@ export function DraftBar({ onReset, onRevised, children }: Parent & { onReset():
 			)}
 			{edited && last?.source === "file" && (
 				<Notice tone="warn">
-					The policy comes from policy.file. The next reload replaces changes that you make here.
+					The policy comes from policy.file. The next version of that file replaces changes that you make here.
 				</Notice>
 			)}
 			{edited && edited.text.length > KEPT_CHARACTERS_MAX && (
