@@ -12,7 +12,8 @@ std::vector<Handler> block_handlers()
 							       {"UNTIL", "until"},
 							       {"BY", "by"},
 							       {"REASON", "reason"},
-							       {"EXEMPT", "exempt"}},
+							       {"EXEMPT", "exempt"},
+							       {"ALSO COVERS", "also_covers"}},
 							      "nothing is blocked"));
 	};
 	return {

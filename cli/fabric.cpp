@@ -131,8 +131,8 @@ Result<> emit_event(const Session &session, const std::string &topic, const std:
 			     event);
 		const std::string fabric = session.words.get("--fabric");
 		for (const Json &other : event["other_addresses"].items())
-			session.warn(text("this host also has the address ", other.text(),
-					  ": run `neuwerkctl block ", other.text(), " --for ",
+			session.warn(text(other.text(), " has the same MAC address, but may be another host",
+					  ": to block it, run `neuwerkctl block ", other.text(), " --for ",
 					  session.words.get("--for"),
 					  fabric.empty() ? "" : " --fabric " + fabric, '`'));
 	});

@@ -89,6 +89,7 @@ FORMATS = {
     "key `language`": ("userspace/policy/conversion.h", "language_version = "),
     "flow batches": ("userspace/dataplane/sharing/", "flow_batch_format = "), "`fallback`": ("userspace/cluster/distribution/confirm_timer.h", " format = "),
     "`pair-policy`": ("userspace/features/pair/policy_lead.cpp", 'format_prefix = "'),
+    "`blocked-hosts`": ("userspace/features/blocklist/blocked_hosts.cpp", "neuwerk blocked hosts "),
     "`pair-priority-1`": ("userspace/features/pair/keepalived_config.cpp", "/pair-priority-"),
     "`keepalived.conf`": ("userspace/features/pair/keepalived_config.cpp", "file_format = "),
     "ipfix-flows": ("userspace/features/logs/records/flow_meter.cpp", "neuwerk ipfix flows "),

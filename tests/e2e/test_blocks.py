@@ -74,19 +74,72 @@ class Blocks(LiveTest):
         self.expect_blocked(self.udp(self.appliance.client))
         eventually(lambda: "lladdr" in self.appliance.client.run("ip", "neighbour", "show", INSIDE).stdout, "the gateway is resolved")
 
-    def test_blocking_a_neighbour_offers_its_other_addresses_unless_it_is_a_router(self) -> None:
-        local = link_local(self.appliance.client, "eth0")
-        gate = link_local(self.appliance.gate, self.appliance.interfaces[0]) + "%eth0"
-        eventually(lambda: pings(self.appliance.client, gate), "a link-local ping")
-        self.assertIn(f"`neuwerkctl block {CLIENT} --for 1h`", self.appliance.ctl_run("block", hosts.CLIENT, "--for", "1h").stderr)
-        self.assertEqual(self.block(hosts.CLIENT)["other_addresses"], [CLIENT, local])
-        self.assertEqual(self.block(f"[{CLIENT}]")["other_addresses"], [local])
-        self.assertEqual(self.block(local)["other_addresses"], [])
-        self.assertFalse(pings(self.appliance.client, gate))
-        self.assertIn(f"{CLIENT}, which stays blocked", self.appliance.ctl_run("unblock", hosts.CLIENT).stderr)
-        ip(self.appliance.internet, "address add 203.0.113.77/24 dev eth0")
-        eventually(lambda: pings(self.appliance.gate, "203.0.113.77") and pings(self.appliance.gate, ROUTER), "both are neighbours")
-        self.assertEqual(self.block("203.0.113.77")["other_addresses"], [])
+    def add_address(self, address: str, host: hosts.Host | None = None) -> None:
+        host = host or self.appliance.client
+        words = f"{address}/128 dev eth0 nodad preferred_lft 0" if ":" in address else f"{address}/32 dev eth0"
+        ip(host, f"address add {words}")
+        self.addCleanup(host.run, "ip", "address", "delete", *words.split()[:3])
+        self.addCleanup(self.appliance.gate.run, "ip", "neighbour", "delete", address, "dev", self.appliance.interfaces[0])
+
+    def passes(self, source: str, host: hosts.Host | None = None) -> bool:
+        return pings(host or self.appliance.client, FAR if ":" in source else hosts.FAR, "-I", source, "-W", 0.5)
+
+    def await_covered(self, address: str) -> None:
+        eventually(lambda: not self.passes(address), f"{address} is blocked")
+        self.assertIn(address, self.appliance.ctl("blocks")[0]["also_covers"])
+
+    def test_a_block_covers_the_present_and_later_addresses_of_a_host(self) -> None:
+        """See https://github.com/bitbrute/evillimiter/issues/43, where a client escaped with a new address."""
+        second, later, private = "10.0.0.77", "10.0.0.78", "2001:db8:1::77"
+        for address in (second, later, private):
+            self.add_address(address)
+        eventually(lambda: all(map(self.passes, (hosts.CLIENT, second, CLIENT))), "the client passes")
+        warnings = " ".join(self.block(hosts.CLIENT)["warnings"])
+        self.assertEqual([self.passes(second), self.passes(CLIENT)], [False, False])
+        self.assertRegex(warnings, f"also covers .*{second}.*{CLIENT}")
+        self.await_covered(later)
+        self.await_covered(private)
+        self.assertIn(private, self.appliance.ctl_run("blocks").stdout)
+        block = self.appliance.explain(FAR, "udp", PORT, private)["block"]
+        self.assertEqual((block["network"], block["reason"]), (f"{hosts.CLIENT}/32", f"{private} has the same MAC address"))
+        self.expect_blocked(self.udp(self.appliance.client, (private, 0)), (FAR, 7004))
+        eventually(lambda: self.appliance.ctl("audit", "list", "--type", "blocked", "--port", 7004)["items"], "a finding")
+        self.assertIn(f"same MAC address as {hosts.CLIENT}/32", self.appliance.ctl_run("unblock", private).stderr)
+
+        self.appliance.stop()
+        self.assertFalse(self.passes(private))
+        self.appliance.start()
+        self.assertFalse(self.passes(private))
+        self.appliance.ctl("unblock", hosts.CLIENT)
+        self.assertTrue(all(map(self.passes, (second, later, private, CLIENT))))
+        self.block(CLIENT, "3s")
+        self.assertFalse(self.passes(hosts.CLIENT))
+        eventually(lambda: self.passes(hosts.CLIENT) and self.passes(private), "the block has expired")
+
+    def test_a_block_does_not_spread_from_a_router(self) -> None:
+        eventually(lambda: self.passes(hosts.CLIENT) and self.passes(CLIENT), "the client passes")
+        ip(self.appliance.gate, f"route add 10.9.0.0/16 via {hosts.CLIENT} table 9")
+        self.addCleanup(ip, self.appliance.gate, "route flush table 9")
+        self.assertIn("belongs to a router", " ".join(self.block(hosts.CLIENT)["warnings"]))
+        self.assertEqual([self.passes(hosts.CLIENT), self.passes(CLIENT)], [False, True])
+
+    def test_a_block_does_not_spread_through_proxy_arp(self) -> None:
+        proxy, behind, pair = self.appliance.client, hosts.Host(self.appliance.client.namespace + "-behind"), ("10.0.0.81", "10.0.0.82")
+        subprocess.run(["ip", "netns", "add", behind.namespace], check=True)
+        self.addCleanup(subprocess.run, ["ip", "netns", "delete", behind.namespace], check=True)
+        ip(proxy, f"link add down0 up type veth peer name eth0 netns {behind.namespace}")
+        ip(behind, "link set eth0 up")
+        for address in pair:
+            self.add_address(address, behind)
+            ip(proxy, f"route add {address} dev down0")
+        ip(behind, f"route add default via {hosts.CLIENT} dev eth0 onlink")
+        proxy.run("sysctl", "-w", "net.ipv4.ip_forward=1", "net.ipv4.conf.eth0.proxy_arp=1", "net.ipv4.neigh.eth0.proxy_delay=0", check=True)
+        self.addCleanup(proxy.run, "sysctl", "-w", "net.ipv4.ip_forward=0", "net.ipv4.conf.eth0.proxy_arp=0")
+        eventually(lambda: all(self.passes(each, behind) for each in pair) and self.passes(hosts.CLIENT), "all three pass")
+        self.assertIn(pair[1], self.block(pair[0])["other_addresses"])
+        self.assertEqual([self.passes(pair[0], behind), self.passes(pair[1], behind), self.passes(hosts.CLIENT)], [False, True, True])
+        self.assertIn(f"`neuwerkctl block {pair[1]} --for 1h`", self.appliance.ctl_run("block", hosts.CLIENT, "--for", "1h").stderr)
+        self.assertEqual([self.passes(pair[1], behind), self.passes(hosts.CLIENT)], [True, False])
 
     def test_a_blocked_attempt_becomes_an_event_and_a_finding(self) -> None:
         self.block(CLIENT)
@@ -111,7 +164,7 @@ class Blocks(LiveTest):
 
     def test_dns_explain_shows_a_block(self) -> None:
         self.block(CLIENT)
-        for client, is_blocked in [(CLIENT, True), (hosts.CLIENT, False)]:
+        for client, is_blocked in [(CLIENT, True), ("10.0.0.99", False)]:
             explained = self.appliance.ctl_run("dns", "explain", "--from", client, "www.example.com").stdout
             self.assertEqual("temporary block" in explained, is_blocked, explained)
 

@@ -458,6 +458,10 @@ export interface Block {
 	by: string;
 	reason: string;
 	exempt: string[];
+	/**
+	 * other addresses of the blocked host, as this node sees them
+	 */
+	also_covers: string[];
 }
 export interface CaptureSummary {
 	packets: number;

@@ -16,7 +16,8 @@ const SCOPES = { node: "on this node", cluster: "in the cluster", fabric: "in th
 async function emit(verb: "block" | "unblock", event: Values) {
 	const response = await write("POST", "events", { topic: `${verb}.ip`, ...event });
 	const { subject, scope, warnings = [], other_addresses }: EmittedEvent = await response.json();
-	if (other_addresses?.length) warnings.push(`The same host also uses ${other_addresses.join(", ")}.`);
+	if (other_addresses?.length)
+		warnings.push(`Not blocked, despite the same MAC address: ${other_addresses.join(", ")}.`);
 	toast([`${subject} is ${verb}ed ${SCOPES[scope]}.`, ...warnings].join("\n"), warnings.length ? "warn" : "good");
 }
 
@@ -70,6 +71,7 @@ export function Blocks() {
 							actions={isAdmin() && unblockButton}
 							columns={{
 								Network: (block) => <strong>{block.network}</strong>,
+								"Also covers": (block) => block.also_covers?.join(", ") || null,
 								Reason: (block) => block.reason || null,
 								Author: (block) => <UserName subject={block.by} />,
 								Exempt: (block) => block.exempt.join(", ") || null,

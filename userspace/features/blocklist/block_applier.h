@@ -12,8 +12,13 @@ class BlockApplier final : RestrictionApplier {
 public:
 	using SetBlocks = std::function<Result<>(std::span<const dataplane::Block>)>;
 	using Exemptions = std::function<std::vector<Exemption>()>;
+	using Widen = std::function<std::vector<Restriction>(std::vector<Restriction>)>;
 
-	BlockApplier(EventLog &log, SetBlocks set_blocks, Exemptions exemptions);
+	BlockApplier(EventLog &log, SetBlocks set_blocks, Exemptions exemptions,
+		     Widen widen = std::identity());
+
+	// Writes the table again, because `widen` has another result. Any thread may call it.
+	void refresh();
 
 private:
 	void on_change(const Restriction &) override
@@ -34,8 +39,9 @@ private:
 	const EventLog &log_;
 	const SetBlocks set_blocks_;
 	const Exemptions exemptions_;
-	std::atomic<bool> is_changed_ = false;
-	bool needs_refresh_ = false;
+	const Widen widen_;
+	std::mutex mutex_; // for enforce()
+	std::atomic<bool> is_changed_ = false, needs_refresh_ = false;
 	Instant refresh_due_{};
 };
 

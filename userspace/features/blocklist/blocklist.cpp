@@ -6,16 +6,21 @@
 #include "base/text.h"
 #include "base/timestamps.h"
 #include "features/blocklist/exemptions.h"
-#include "features/blocklist/neighbours.h"
+#include "features/blocklist/blocked_hosts.h"
 #include "controller/modes/raft/cluster_node.h"
 #include "controller/component/context.h"
 #include "controller/component/metrics_page.h"
 #include "controller/policy/enforcer.h"
 #include "controller/modes/fabric/fabric_node.h"
 
+#include <poll.h>
+
 namespace neuwerk::daemon {
 
 namespace {
+
+constexpr Duration follow_period = std::chrono::seconds(5), shortest_pause = std::chrono::milliseconds(20);
+constexpr int stop_poll_ms = 100, report_limit_count = 256;
 
 Result<Network> normalise_subject(Restriction &block)
 {
@@ -35,15 +40,6 @@ Result<Network> normalise_subject(Restriction &block)
 		return fail(ErrorKind::invalid_argument, "subject: " + network.error().what);
 	block.subject = format_network(*network);
 	return network;
-}
-
-// Returns nothing unless `network` is a single address of a neighbour.
-std::vector<Address> other_addresses_of(const Network &network)
-{
-	if (network.length != network.address.bit_count())
-		return {};
-	const auto table = netlink::list_neighbours().value_or(std::vector<netlink::Neighbour>());
-	return other_addresses(network.address, table, kernel_has_gateway);
 }
 
 // The new author's name can be longer, so the reason is shortened by whole UTF-8 characters until the event
@@ -68,8 +64,12 @@ bool is_in_any(const std::vector<Restriction> &blocks, const Address &address)
 
 Blocklist::Blocklist(Context &context, AddressSets &sets, ClusterNode &cluster, FabricNode &fabric)
     : context_(context), sets_(sets), cluster_(cluster), fabric_(fabric),
+      hosts_(std::make_unique<BlockedHosts>(context.files, context.config.paths.state + "/blocked-hosts",
+					    context.clock, kernel_links(),
+					    std::bind_front(&Blocklist::exemptions, this))),
       applier_(fabric.event_log(), std::bind_front(&Blocklist::enforce, this),
-	       std::bind_front(&Blocklist::exemptions, this))
+	       std::bind_front(&Blocklist::exemptions, this),
+	       std::bind_front(&BlockedHosts::widened, hosts_.get()))
 {
 	const auto warn = [this](EmittedEvent &event) {
 		if (cluster_.cluster() || context_.config.subscription)
@@ -82,6 +82,20 @@ Blocklist::Blocklist(Context &context, AddressSets &sets, ClusterNode &cluster, 
 				    {.name = topic::unblock,
 				     .check = std::bind_front(&Blocklist::check_unblock, this),
 				     .on_local = warn}});
+}
+
+Blocklist::~Blocklist() = default;
+
+Result<> Blocklist::start(Phase phase)
+{
+	if (phase == Phase::enforce && !follower_.joinable())
+		follower_ = std::jthread(std::bind_front(&Blocklist::follow_hosts, this));
+	return {};
+}
+
+void Blocklist::stop()
+{
+	follower_ = {};
 }
 
 void Blocklist::add_metrics(MetricsPage &page) const
@@ -159,12 +173,72 @@ Result<> Blocklist::check_block(const EventRequest &request, EmittedEvent &event
 					      ", which lasted until ", format_time(before->until_ms)));
 	if (!network->address.is_ipv4())
 		warn_of_older_members(request, event);
-	for (const Address &other : other_addresses_of(*network)) {
-		const auto exempts = [&](const Exemption &each) { return each.network.contains(other); };
-		if (std::ranges::none_of(exempt, exempts) && !is_in_any(blocks, other))
+	if (network->length != network->address.bit_count())
+		return {};
+	return check_host(network->address, request, event);
+}
+
+Result<> Blocklist::check_host(const Address &address, const EventRequest &request, EmittedEvent &event) const
+{
+	const auto examined = hosts_->examine(address);
+	if (!examined)
+		event.warnings.push_back(examined.error().what);
+	const LinkHost host = examined.value_or(std::nullopt).value_or(LinkHost());
+	if (const auto caller = parse_address(request.peer); caller && host.others.contains(*caller))
+		return fail(ErrorKind::conflict,
+			    text(event.restriction.subject, " is not blocked: this request comes from ",
+				 request.peer, ", which has the same MAC address"));
+	std::string others;
+	for (const Address &other : host.others)
+		others += text(others.empty() ? "" : ", ", format_address(other));
+	if (!others.empty())
+		event.warnings.push_back("the block also covers the host's other addresses: " + others);
+	if (host.is_router && !host.uncertain.empty())
+		event.warnings.emplace_back(
+			"the block covers only this address, because its MAC address belongs to a "
+			"router or to an exempt host");
+	const auto blocks = active_blocks();
+	for (const Address &other : host.uncertain)
+		if (!host.is_router && host.uncertain.size() < host_address_limit_count &&
+		    !is_in_any(blocks, other))
 			event.other_addresses.push_back(format_address(other));
-	}
 	return {};
+}
+
+std::optional<Restriction> Blocklist::block_of_host(const Address &address) const
+{
+	std::optional<Restriction> longest;
+	for (const Restriction &block : active_blocks())
+		if (hosts_->others_of(block).contains(address) &&
+		    (!longest || block.until_ms > longest->until_ms))
+			longest = block;
+	return longest;
+}
+
+// The kernel reports a new address within milliseconds. The periodic pass repeats unanswered probes.
+void Blocklist::follow_hosts(const std::stop_token &stop)
+{
+	std::optional<netlink::Socket> reports;
+	for (Instant due{}; !stop.stop_requested();) {
+		if (!hosts_->has_blocks())
+			reports.reset();
+		else if (!reports)
+			(void)netlink::Socket::open(NETLINK_ROUTE, netlink::group_bit(RTNLGRP_NEIGH))
+				.map([&](netlink::Socket &&opened) { reports = std::move(opened); });
+		bool has_news = hosts_->has_new_blocks() || context_.clock.now() >= due;
+		pollfd readable{reports ? reports->fd() : -1, POLLIN, 0};
+		const auto on_report = [&](const netlink::Message &report) {
+			has_news = has_news || hosts_->is_news(netlink::neighbour_of(report));
+		};
+		if (poll(&readable, 1, has_news ? 0 : stop_poll_ms) > 0 && reports &&
+		    !reports->drain(report_limit_count, on_report))
+			has_news = true;
+		if (!has_news)
+			continue;
+		hosts_->follow([this] { applier_.refresh(); }, stop);
+		due = context_.clock.now() + follow_period;
+		std::this_thread::sleep_for(shortest_pause);
+	}
 }
 
 void Blocklist::warn_of_older_members(const EventRequest &request, EmittedEvent &event) const
@@ -227,11 +301,15 @@ Result<> Blocklist::check_unblock(const EventRequest &, EmittedEvent &event) con
 		if (other.subject != subject && covers(parse_network(other.subject).value(), *network))
 			event.warnings.push_back(
 				text("it lies in the block of ", other.subject, ", and stays blocked"));
+	if (const auto other = block_of_host(network->address);
+	    other && network->length == network->address.bit_count())
+		event.warnings.push_back(text("it has the same MAC address as ", other->subject,
+					      ", and stays blocked until you unblock that"));
 	if (std::ranges::count(blocks, subject, &Restriction::subject) == 0)
 		return fail(ErrorKind::not_found,
 			    text(subject, " has no block",
 				 event.warnings.empty() ? "" : " of its own: " + event.warnings.front()));
-	for (const Address &other : other_addresses_of(*network))
+	for (const Address &other : hosts_->others_of(event.restriction))
 		if (is_in_any(blocks, other))
 			event.warnings.push_back(text("this host also has the address ",
 						      format_address(other), ", which stays blocked"));

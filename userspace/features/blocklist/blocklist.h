@@ -7,6 +7,7 @@
 namespace neuwerk::daemon {
 
 class AddressSets;
+class BlockedHosts;
 class ClusterNode;
 class FabricNode;
 struct ConfigSection;
@@ -21,7 +22,10 @@ public:
 	static const ConfigSection config_section;
 
 	Blocklist(Context &context, AddressSets &sets, ClusterNode &cluster, FabricNode &fabric);
+	~Blocklist() override;
 
+	Result<> start(Phase phase) override;
+	void stop() override;
 	void add_routes(std::vector<api::Route> &routes, api::Services &services) override;
 	void add_metrics(MetricsPage &page) const override;
 	void add_support_files(std::vector<SupportFile> &files) override;
@@ -38,10 +42,15 @@ public:
 	void on_change(Listener listener);
 	[[nodiscard]] std::vector<Restriction> active_blocks() const;
 	[[nodiscard]] std::vector<Exemption> exemptions() const;
+	// Returns the block that covers an address as another address of its host.
+	[[nodiscard]] std::optional<Restriction> block_of_host(const Address &address) const;
 
 private:
 	[[nodiscard]] Result<> check_block(const EventRequest &request, EmittedEvent &event) const;
 	[[nodiscard]] Result<> check_unblock(const EventRequest &request, EmittedEvent &event) const;
+	[[nodiscard]] Result<> check_host(const Address &address, const EventRequest &request,
+					  EmittedEvent &event) const;
+	void follow_hosts(const std::stop_token &stop);
 	void warn_of_older_members(const EventRequest &request, EmittedEvent &event) const;
 	[[nodiscard]] Result<> enforce(std::span<const dataplane::Block> table);
 
@@ -52,7 +61,9 @@ private:
 	std::mutex listener_mutex_; // for the next two members
 	Listener listener_;
 	std::optional<std::vector<Entry>> enforced_;
+	const std::unique_ptr<BlockedHosts> hosts_;
 	BlockApplier applier_;
+	std::jthread follower_; // last: it uses the other members
 };
 
 } // namespace neuwerk::daemon

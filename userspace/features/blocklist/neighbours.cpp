@@ -1,4 +1,4 @@
-// Groups neighbour entries by interface and MAC address, and recognises routers by their flag or a route.
+// Groups neighbour entries by interface and MAC address, and tells hosts from routers.
 #include "features/blocklist/neighbours.h"
 
 #include <algorithm>
@@ -7,47 +7,60 @@ namespace neuwerk::daemon {
 
 using netlink::Neighbour;
 
-bool kernel_has_gateway(std::span<const Neighbour> entries)
+bool is_resolved(const Neighbour &entry)
 {
-	bool is_found = false;
-	const auto check_route = [&](const netlink::Message &route) {
-		std::vector<netlink::NextHop> hops = netlink::multipath_of(route);
-		hops.push_back(netlink::next_hop_of(route).value_or(netlink::NextHop()));
-		for (const netlink::NextHop &hop : hops)
-			is_found = is_found ||
-				   std::ranges::count(entries, hop.gateway, &Neighbour::address) != 0;
-	};
-	for (const std::uint8_t family : {AF_INET, AF_INET6})
-		if (!netlink::dump_matching(netlink::route_dump(entries[0].ifindex, family), check_route,
-					    is_found) ||
-		    is_found)
-			return true; // In doubt, nothing is offered.
-	return false;
+	return entry.mac && entry.is_usable() && !(entry.state & NUD_NOARP);
 }
 
-std::vector<Address> other_addresses(const Address &host, std::span<const Neighbour> table,
-				     const HasGateway &has_gateway)
+std::optional<LinkHost> host_at(const Address &address, std::span<const Neighbour> table,
+				const LinkAccess &links)
 {
-	const auto is_resolved = [](const Neighbour &entry) {
-		return entry.mac && entry.is_usable() && !(entry.state & NUD_NOARP);
+	const auto has_it = [&](const Neighbour &entry) {
+		return entry.address == address && is_resolved(entry);
 	};
-	const auto own = std::ranges::find_if(
-		table, [&](const Neighbour &entry) { return entry.address == host && is_resolved(entry); });
-	if (own == table.end())
-		return {};
+	if (std::ranges::count_if(table, has_it) != 1) // Several links can have the same link-local address.
+		return std::nullopt;
+	const Neighbour &own = *std::ranges::find_if(table, has_it);
+	return LinkHost{links.name_of(own.ifindex), own.mac.value_or(netlink::Mac()), !address.is_ipv4()};
+}
+
+void update_host(LinkHost &host, const Address &blocked, std::span<const Neighbour> table,
+		 const LinkAccess &links, const std::function<bool(const Address &)> &is_exempt)
+{
 	std::vector<Neighbour> entries;
-	std::ranges::copy_if(table, std::back_inserter(entries), [&](const Neighbour &entry) {
-		return is_resolved(entry) && entry.ifindex == own->ifindex && entry.mac == own->mac;
+	std::set<Address> found;
+	for (const Neighbour &entry : table)
+		if (is_resolved(entry) && entry.mac == host.mac &&
+		    links.name_of(entry.ifindex) == host.interface)
+			found.insert(entries.emplace_back(entry).address);
+	for (const Neighbour &entry : table)
+		if (is_resolved(entry) && entry.mac != host.mac) {
+			host.others.erase(entry.address);
+			found.erase(entry.address);
+		}
+	std::erase_if(found,
+		      [&](const Address &each) { return each == blocked || host.others.contains(each); });
+	host.uncertain = found;
+	if (entries.empty() ||
+	    (found.empty() && host.is_confirmed && std::ranges::none_of(entries, &Neighbour::is_router)))
+		return;
+	host.is_router = std::ranges::any_of(entries, &Neighbour::is_router) ||
+			 std::ranges::any_of(entries, is_exempt, &Neighbour::address) ||
+			 links.has_gateway(entries);
+	if (host.is_router)
+		host.uncertain.merge(std::exchange(host.others, {}));
+	if (host.is_router || entries.size() > host_address_limit_count)
+		return;
+	std::erase_if(entries, [&](const Neighbour &entry) {
+		return !entry.address.is_ipv4() ||
+		       (entry.address == blocked ? host.is_confirmed : !found.contains(entry.address));
 	});
-	if (entries.size() == 1 || entries.size() > neighbour_address_limit_count ||
-	    std::ranges::any_of(entries, &Neighbour::is_router) || has_gateway(entries))
-		return {};
-	std::vector<Address> others;
-	for (const Neighbour &entry : entries)
-		if (entry.address != host)
-			others.push_back(entry.address);
-	std::ranges::sort(others);
-	return others;
+	const std::set<Address> claimed = entries.empty() ? std::set<Address>() : links.probe(entries);
+	host.is_confirmed |= claimed.contains(blocked);
+	for (const Address &address : found)
+		if (host.is_confirmed && (!address.is_ipv4() || claimed.contains(address)) &&
+		    host.others.size() < host_address_limit_count)
+			host.others.insert(host.uncertain.extract(address));
 }
 
 } // namespace neuwerk::daemon

@@ -264,6 +264,13 @@ std::optional<Restriction> Status::block_of(const model::Packet &packet) const
 				length = network.length;
 			}
 	}
+	for (const Address &address : {packet.source, packet.destination})
+		if (auto block = narrowest ? std::nullopt : blocklist_.block_of_host(address);
+		    block && !is_exempt(address)) {
+			block->reason += text(block->reason.empty() ? "" : "; ", format_address(address),
+					      " has the same MAC address");
+			return block;
+		}
 	return narrowest;
 }
 
