@@ -82,7 +82,7 @@ struct World : sets::TestTables {
 			lines.push_back(
 				sets::ScopeLine{format_address(address), text("pod", count), labels}.line());
 		}
-		selectors.put("shop/east", sets::list_of(lines));
+		selectors.put({{"shop/east", sets::list_of(lines)}});
 	}
 
 	void compile_if_asked()
@@ -94,7 +94,7 @@ struct World : sets::TestTables {
 			return;
 		}
 		policy::SetBindings bindings = feeds.enforced()->bindings();
-		bindings.members = selectors.bind(policy::selectors_of(written)).value();
+		bindings.members = selectors.bind(written).value();
 		compiled = policy::compile(written, scenario.surroundings,
 					   properties::shape_for(scenario.seed), bindings)
 				   .value();

@@ -71,7 +71,7 @@ ConfigKeys idle_keys(Config &config, ConfigDraft &draft)
 		{"runtime.controlplane_worker_threads", number(1, thread_limit_count), own_threads, ignored},
 		{"runtime.http_worker_threads", number(1, thread_limit_count), own_threads, ignored},
 		{"runtime.kubernetes.reconcile_interval_secs", number(1, period_limit_s), no_polling, ignored},
-		{"runtime.kubernetes.stale_grace_secs", setting::number(config.kubernetes_grace_s, 0, period_limit_s), "Seconds for which [Kubernetes members](../policy/kubernetes.md#outages) stay in their groups after their API server has become unreachable.", {.after = "feeds"}},
+		{"runtime.kubernetes.stale_grace_secs", setting::number(config.kubernetes_grace_s, 0, period_limit_s), "Seconds for which [Kubernetes members](../policy/kubernetes.md#outages) keep what their groups allow after their API server has become unreachable.", {.after = "feeds"}},
 		{"dataplane.admission.max_pending_tls_flows", number(1, flow_limit_max), "the number of waiting TLS flows has a fixed limit", ignored},
 		{"integration.mode", only_choice("none", {"aws-asg", "azure-vmss", "gcp-mig"}, no_cloud), "Use the sections `cloud.aws` and `balancer` instead.", earlier},
 		{"integration.route_name", setting::string(draft.unused_text, "text"), no_cloud, ignored},

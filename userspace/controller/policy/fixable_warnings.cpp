@@ -86,6 +86,12 @@ std::vector<FixableWarning> fixable_warnings(const model::Policy &policy,
 		policy, {now_s, config.policy.nat_groups, has_site_resolvers});
 	auto of_names = names::review(compiled.effective(policy),
 				      {!config.dns_upstreams.empty(), config.dataplane.ipv6});
+	// The groups for stale Kubernetes members are not in the document.
+	for (auto g = policy.source_groups.size(); g < compiled.effective(policy).source_groups.size(); g++)
+		std::erase_if(of_names,
+			      [path = text("source_groups[", g, ']')](const FixableWarning &warning) {
+				      return warning.path.starts_with(path);
+			      });
 	// The review names the hostname that an earlier rule takes, so its warning is the better one.
 	std::erase_if(warnings, [&](const FixableWarning &warning) {
 		return std::ranges::any_of(of_names, [&](const FixableWarning &other) {

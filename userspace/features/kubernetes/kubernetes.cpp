@@ -45,7 +45,7 @@ Result<> Kubernetes::start(Phase phase)
 	std::unique_lock lock(mutex_);
 	is_running_ = true;
 	for (const auto &[name, list] : sets_.lists(sets::ListKind::scope))
-		use(*active_scopes_.insert(sets::Scope::of_list(name)).first);
+		use(*active_scopes_.insert(sets::Scope::of_list(sets::current_list_name(name))).first);
 	lock.unlock();
 	tick();
 	context_.loop.every(tick_period, [this] { tick(); });
@@ -89,9 +89,19 @@ std::shared_ptr<kubernetes::Watcher> Kubernetes::use(const sets::Scope &scope)
 		entry.watcher = std::make_shared<kubernetes::Watcher>(kubernetes::Watcher::Dependencies{
 			scope, context_.clock, [this, scope] { return credentials_of(scope.integration); },
 			[this, name = scope.list_name()](sets::SharedList list) {
-				(void)sets_.put(sets::ListKind::scope, {{name, std::move(list)}});
+				publish(name, std::move(list));
 			}});
 	return entry.watcher;
+}
+
+void Kubernetes::publish(const std::string &name, sets::SharedList list)
+{
+	constexpr auto kind = sets::ListKind::scope;
+	if (list) {
+		(void)sets_.put(kind, {{name, std::move(list)}, {sets::stale_list_name(name), nullptr}});
+	} else if (const sets::Lists known = sets_.lists(kind); known.contains(name)) {
+		(void)sets_.put(kind, sets::made_stale({{name, known.at(name)}}));
+	}
 }
 
 void Kubernetes::prepare(const std::set<sets::Scope> &scopes)
@@ -135,13 +145,15 @@ void Kubernetes::tick()
 	std::erase_if(stopping_, [](const auto &watcher) { return watcher->has_stopped(); });
 	std::erase_if(watched_, [&](const auto &entry) {
 		const auto &[scope, each] = entry;
-		each.watcher->expire_after(std::chrono::seconds(context_.config.kubernetes_grace_s));
+		const std::string stale = sets::stale_list_name(scope.list_name());
+		each.watcher->expire_after(
+			std::chrono::seconds(known.contains(stale) ? 0 : context_.config.kubernetes_grace_s));
 		if (reconnects)
 			each.watcher->retry_now();
 		if (context_.clock.now() - each.used < unused_timeout)
 			return false;
 		stopping_.emplace_back(each.watcher)->request_stop();
-		(void)sets_.put(sets::ListKind::scope, {{scope.list_name(), nullptr}});
+		(void)sets_.put(sets::ListKind::scope, {{scope.list_name(), nullptr}, {stale, nullptr}});
 		return true;
 	});
 }
@@ -211,7 +223,9 @@ void Kubernetes::add_checks(Checks &checks) const
 		if (!status.error.empty())
 			check.detail =
 				text(name, ": ", status.error,
-				     status.state == State::expired ? "; its members were removed" : "");
+				     status.state == State::expired
+					     ? "; its last known members keep only the denies of their groups"
+					     : "");
 		else if (is_token_ending && !check.is_warning)
 			check.detail = text("the token of ", name, " expires at ",
 					    format_time_s(status.token_expires_s));

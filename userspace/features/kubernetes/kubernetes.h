@@ -36,6 +36,7 @@ private:
 	};
 	void prepare(const std::set<sets::Scope> &scopes);
 	std::shared_ptr<kubernetes::Watcher> use(const sets::Scope &scope); // under mutex_
+	void publish(const std::string &name, sets::SharedList list);
 	[[nodiscard]] Result<kubernetes::Credentials> credentials_of(const std::string &integration) const;
 	void tick();
 	[[nodiscard]] std::map<sets::Scope, kubernetes::WatchStatus> statuses() const;

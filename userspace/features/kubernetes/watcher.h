@@ -16,7 +16,7 @@ struct Credentials {
 };
 
 struct WatchStatus {
-	enum class State { starting, watching, failing, expired }; // `expired`: the members were removed
+	enum class State { starting, watching, failing, expired }; // `expired`: the members are stale
 	State state = State::starting;
 	std::string error = {};
 	std::size_t object_count = 0;
@@ -39,7 +39,7 @@ public:
 		sets::Scope scope;
 		const Clock &clock;
 		std::function<Result<Credentials>()> credentials; // asked before each list
-		std::function<void(sets::SharedList)> publish;    // null: the scope has no members
+		std::function<void(sets::SharedList)> publish;    // null: its members are stale now
 		std::function<Result<api::OutboundResponse>(const api::OutboundRequest &)> fetch = api::fetch;
 	};
 	explicit Watcher(Dependencies deps);
@@ -53,7 +53,7 @@ public:
 	}
 	// Returns when the first list has arrived or failed, or at the deadline.
 	void await_first_attempt(std::chrono::steady_clock::time_point deadline) const;
-	// Removes the members if the API server has failed for this long. Call it periodically.
+	// Makes the members stale if the API server has failed for this long. Call it periodically.
 	void expire_after(Duration grace);
 	void retry_now(); // with the current credentials
 	[[nodiscard]] WatchStatus status() const;

@@ -5,6 +5,8 @@
 #include "base/networks.h"
 #include "base/text.h"
 #include "path/address_set.h"
+#include "policy/model/order.h"
+#include "policy/model/rule_traits.h"
 
 #include <algorithm>
 
@@ -31,6 +33,78 @@ Address alias_address(bool is_ipv4, sets::SetId set, std::size_t number)
 	return Address(bytes);
 }
 
+bool is_stale(const model::KubernetesSource &selector)
+{
+	return selector.pod_namespace.starts_with(stale_prefix);
+}
+
+bool is_denial(const model::Rule &rule)
+{
+	return rule.mode == model::Mode::enforce &&
+	       (rule.action == model::Action::deny ||
+		(rule.match.tls && model::restricts_requests(*rule.match.tls, rule.action)));
+}
+
+bool denies_by_default(const model::SourceGroup &group)
+{
+	return group.mode == model::Mode::enforce && group.default_action == model::Action::deny;
+}
+
+bool denies_something(const model::SourceGroup &group)
+{
+	const auto denies = [](const model::Rule &rule) { return is_enabled(rule) && is_denial(rule); };
+	return !group.is_disabled &&
+	       (denies_by_default(group) || (group.denies_threats && group.mode == model::Mode::enforce) ||
+		std::ranges::any_of(group.rules, denies));
+}
+
+// An allow of some requests denies the other requests to its hosts, so it becomes a deny of all of them. Any
+// other rule that lets traffic pass matches nothing, like an expired one.
+void keep_only_denial(model::Rule &rule)
+{
+	constexpr Network no_destination{ipv4(0), 32};
+	if (!is_denial(rule)) {
+		rule.has_written_names = rule.has_written_names.value_or(has_names(rule.match));
+		rule.match = {.destinations = {no_destination}};
+		rule.strict_dns_binding = false;
+	} else if (std::exchange(rule.action, model::Action::deny) == model::Action::allow) {
+		model::Tls tls = *rule.match.tls;
+		const auto request = std::exchange(tls.http, std::nullopt).value_or(model::Http()).request;
+		if (request && request->host)
+			tls.http = model::Http{model::HttpRequest{.host = request->host}};
+		rule.match.tls = Indirect(std::move(tls));
+	}
+}
+
+// Each copy is evaluated right after its group. It comes last in the list, so that all groups keep their
+// index.
+void add_stale_groups(std::span<const Members> members, Resolved &out)
+{
+	std::set<model::KubernetesSource> bound;
+	for (const Members &each : members)
+		std::ranges::copy_if(each.selectors, std::inserter(bound, bound.end()), is_stale);
+	if (bound.empty())
+		return;
+	std::vector<model::SourceGroup> &groups = out.policy.source_groups;
+	for (std::uint32_t priority = 0; const std::size_t index : by_priority(groups)) {
+		groups[index].priority = priority++;
+		model::Sources sources;
+		for (const model::KubernetesSource &selector : groups[index].sources.kubernetes)
+			if (bound.contains(stale_form(selector)))
+				sources.kubernetes.push_back(stale_form(selector));
+		if (sources.kubernetes.empty() || !denies_something(out.written.source_groups[index]))
+			continue;
+		model::SourceGroup copy = groups[index];
+		copy.id += stale_group_suffix;
+		copy.priority = priority++;
+		copy.sources = std::move(sources);
+		if (!denies_by_default(copy))
+			copy.default_action.reset();
+		std::ranges::for_each(copy.rules, keep_only_denial);
+		groups.push_back(std::move(copy));
+	}
+}
+
 // The classes for the whole families exist without members, so that the first pod needs no compilation.
 std::vector<SourceClass> classes_of(std::span<const Members> all, Resolved &out)
 {
@@ -49,9 +123,11 @@ std::vector<SourceClass> classes_of(std::span<const Members> all, Resolved &out)
 				out.alias_examples.emplace(alias, *example);
 		}
 	}
-	// An address also fits the classes with fewer selectors or a wider network.
+	// An address also fits the classes with fewer selectors or a wider network. A member that becomes
+	// stale is in both sets for a moment.
 	std::ranges::stable_sort(classes, std::greater(), [](const SourceClass &each) {
-		return std::pair(each.members->selectors.size(), each.clients.length);
+		return std::tuple(each.members->selectors.size(), each.clients.length,
+				  std::ranges::count_if(each.members->selectors, is_stale));
 	});
 	return classes;
 }
@@ -85,6 +161,22 @@ void add_to_group(model::Sources &sources, std::span<const SourceClass> classes)
 }
 
 } // namespace
+
+model::KubernetesSource stale_form(model::KubernetesSource selector)
+{
+	selector.pod_namespace.insert(0, stale_prefix);
+	return selector;
+}
+
+std::vector<model::KubernetesSource> stale_selectors_of(const model::Policy &policy)
+{
+	std::set<model::KubernetesSource> all;
+	for (const model::SourceGroup &group : policy.source_groups)
+		if (!group.sources.kubernetes.empty() && denies_something(group))
+			std::ranges::transform(group.sources.kubernetes, std::inserter(all, all.end()),
+					       stale_form);
+	return {all.begin(), all.end()};
+}
 
 NetworkIndex::NetworkIndex(std::vector<Network> networks) : networks_(std::move(networks))
 {
@@ -127,6 +219,7 @@ Result<> add_aliases(std::span<const Members> members, std::vector<Address> &spe
 			    text("the Kubernetes sources form ", classes.size(),
 				 " combinations of selectors and source networks: the limit is ",
 				 class_limit_count));
+	add_stale_groups(members, out);
 	for (model::SourceGroup &group : out.policy.source_groups)
 		if (classes.empty())
 			group.sources.kubernetes.clear();

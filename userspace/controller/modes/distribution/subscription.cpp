@@ -194,9 +194,16 @@ void Subscription::notice_new_certificates()
 
 void Subscription::replace_lists(const distribution::SignedLists &next) const
 {
+	const auto active = next.kind == sets::ListKind::scope ? deps_.sets.active_policy() : nullptr;
+	const auto used = active ? scopes_of(active->written) : std::set<sets::Scope>();
 	sets::Lists changes = next.lists;
-	for (const auto &[name, list] : deps_.sets.lists(next.kind))
+	for (const auto &[name, list] : deps_.sets.lists(next.kind)) {
+		// A control plane that is new or of an older release has no list during an outage.
+		if (const auto current = sets::current_list_name(name);
+		    used.contains(sets::Scope::of_list(current)) && !next.lists.contains(current))
+			changes.emplace(sets::stale_list_name(name), list);
 		changes.emplace(name, nullptr);
+	}
 	(void)deps_.sets.put(next.kind, changes); // It reports and retries what it cannot enforce.
 	deps_.sets.mark_complete(next.kind);
 }
@@ -209,13 +216,11 @@ void Subscription::expire_scopes()
 	if (deps_.clock.now() - scopes_current_at_ <=
 	    std::chrono::seconds(deps_.config.kubernetes_grace_s) + tick_period)
 		return;
-	sets::Lists stale = deps_.sets.lists(sets::ListKind::scope);
-	for (auto &[name, list] : stale)
-		list = nullptr;
+	const sets::Lists stale = sets::made_stale(deps_.sets.lists(sets::ListKind::scope));
 	if (stale.empty())
 		return;
 	log::warning("distribution: no control plane within runtime.kubernetes.stale_grace_secs: Kubernetes "
-		     "sources have no members");
+		     "members keep only the denies of their groups");
 	(void)deps_.sets.put(sets::ListKind::scope, stale);
 }
 

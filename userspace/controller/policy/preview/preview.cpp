@@ -156,6 +156,8 @@ bool is_by_pattern(const model::Policy &policy, const nw_decision &decision)
 		return false;
 	if (nw_needs_no_grant(&decision)) // No name opens the address of such a TLS rule either.
 		return true;
+	if (decision.group >= policy.source_groups.size()) // a group for stale Kubernetes members
+		return false;
 	const std::vector<model::Rule> &rules = policy.source_groups[decision.group].rules;
 	if (decision.rule < rules.size())
 		return rules[decision.rule].match.dns_hostname.has_value();

@@ -61,7 +61,8 @@ void NamedSets::restore()
 	}
 	const std::int64_t offline_s = context_.now_ms() / 1000 - cached->saved_s;
 	if (offline_s > context_.config.kubernetes_grace_s + sets::ListCache::time_period_s)
-		cached->of(ListKind::scope).clear();
+		for (auto &[name, list] : sets::made_stale(cached->of(ListKind::scope)))
+			cached->of(ListKind::scope)[name] = std::move(list);
 	for (const ListKind kind : sets::list_kinds)
 		(void)put(kind, cached->of(kind));
 	is_restored_ = true;
@@ -89,9 +90,8 @@ void NamedSets::save_cache(std::unique_lock<std::mutex> cache_lock)
 
 Result<> NamedSets::put(ListKind kind, const sets::Lists &changes)
 {
-	for (const auto &[name, list] : changes)
-		if (kind == ListKind::scope)
-			selectors_.put(name, list);
+	if (kind == ListKind::scope)
+		selectors_.put(changes);
 	std::unique_lock lock(mutex_);
 	for (const auto &[name, list] : changes)
 		if (list)
@@ -189,7 +189,7 @@ Result<policy::SetBindings> NamedSets::bind(const model::Policy &policy)
 				 " namespaces and node lists: the limit is ", sets::scope_limit_count));
 	policy::SetBindings bindings = feeds()->bindings();
 	bindings.tables = tables();
-	return selectors_.bind(policy::selectors_of(policy)).map([&](std::vector<policy::Members> &&members) {
+	return selectors_.bind(policy).map([&](std::vector<policy::Members> &&members) {
 		bindings.members = std::move(members);
 		return std::move(bindings);
 	});

@@ -4,6 +4,7 @@
 #include "base/address.h"
 #include "base/spelling.h"
 #include "base/crypto/crypto.h"
+#include "policy/sets/aliases.h"
 
 #include <algorithm>
 
@@ -27,6 +28,28 @@ Scope scope_of(const model::KubernetesSource &selector)
 	return {lower(selector.integration), selector.pod_namespace};
 }
 
+std::string stale_list_name(std::string_view list_name)
+{
+	return text(policy::stale_prefix, current_list_name(list_name));
+}
+
+std::string_view current_list_name(std::string_view list_name)
+{
+	return list_name.substr(list_name.starts_with(policy::stale_prefix) ? policy::stale_prefix.size()
+									    : 0);
+}
+
+Lists made_stale(const Lists &scopes)
+{
+	Lists changes;
+	for (const auto &[name, list] : scopes)
+		if (current_list_name(name) == name) {
+			changes[name] = nullptr;
+			changes[stale_list_name(name)] = list;
+		}
+	return changes;
+}
+
 SelectorSets::Matcher::Matcher(const model::KubernetesSource &selector)
     : scope(scope_of(selector).list_name())
 {
@@ -36,7 +59,9 @@ SelectorSets::Matcher::Matcher(const model::KubernetesSource &selector)
 
 bool SelectorSets::has_lost_address(const Object &object, std::span<const Object> sharing)
 {
-	return object.is_terminating && !std::ranges::all_of(sharing, &Object::is_terminating);
+	return object.is_terminating && std::ranges::any_of(sharing, [&](const Object &other) {
+		       return !other.is_terminating && (!other.is_stale() || other.scope == object.scope);
+	       });
 }
 
 bool SelectorSets::Matcher::matches(std::span<const Object> objects) const
@@ -49,10 +74,26 @@ bool SelectorSets::Matcher::matches(std::span<const Object> objects) const
 	});
 }
 
+void SelectorSets::put(const Lists &changes)
+{
+	const std::scoped_lock lock(mutex_);
+	for (const auto &[name, list] : changes)
+		put(name, list);
+}
+
+Selectors SelectorSets::selectors_in_use(const model::Policy &policy) const
+{
+	Selectors selectors = policy::selectors_of(policy);
+	for (model::KubernetesSource &stale : policy::stale_selectors_of(policy))
+		if (lists_.contains(scope_of(stale).list_name()))
+			selectors.push_back(std::move(stale));
+	std::ranges::sort(selectors);
+	return selectors;
+}
+
 void SelectorSets::put(const std::string &list_name, SharedList list)
 {
 	static const SharedList empty = std::make_shared<const List>();
-	const std::scoped_lock lock(mutex_);
 	const SharedList before = lists_.contains(list_name) ? lists_.at(list_name) : empty,
 			 now = list ? list : empty;
 	for (std::size_t bucket = 0; bucket < bucket_count; bucket++) {
@@ -108,7 +149,9 @@ bool SelectorSets::contains(const Combination &combination, const Address &addre
 }
 
 // The name depends only on the selectors, so a restart finds the set that the pinned policy refers to.
-Result<SetId> SelectorSets::set_for(const Selectors &selectors)
+// That policy may not know yet that members are stale. They stay in its set until sync() follows the next
+// one.
+Result<SetId> SelectorSets::set_for(const Selectors &selectors, const Selectors &in_use)
 {
 	if (const auto known = combinations_.find(selectors); known != combinations_.end()) {
 		writer_.mark_used(known->second.name);
@@ -122,9 +165,11 @@ Result<SetId> SelectorSets::set_for(const Selectors &selectors)
 			description += label;
 	}
 	combination.name = crypto::to_hex(crypto::sha256(description).substr(0, name_hash_bytes));
+	std::optional<Matcher> stale;
+	if (selectors.size() == 1 && std::ranges::binary_search(in_use, policy::stale_form(selectors[0])))
+		stale.emplace(policy::stale_form(selectors[0]));
 	for (const auto &[address, objects] : objects_)
-		if (std::ranges::all_of(combination.matchers,
-					[&](const Matcher &each) { return each.matches(objects); }))
+		if (contains(combination, address) || (stale && stale->matches(objects)))
 			combination.members.insert(address);
 	return writer_.replace(combination.name, host_networks(combination.members)).map([&](SetId id) {
 		combination.id = id;
@@ -133,9 +178,10 @@ Result<SetId> SelectorSets::set_for(const Selectors &selectors)
 	});
 }
 
-Result<std::vector<policy::Members>> SelectorSets::bind(const Selectors &selectors)
+Result<std::vector<policy::Members>> SelectorSets::bind(const model::Policy &policy)
 {
 	const std::scoped_lock lock(mutex_);
+	const Selectors selectors = selectors_in_use(policy);
 	std::map<Selectors, std::vector<Address>> addresses;
 	for (const model::KubernetesSource &selector : selectors)
 		addresses[{selector}] = {};
@@ -145,7 +191,7 @@ Result<std::vector<policy::Members>> SelectorSets::bind(const Selectors &selecto
 			addresses[found].push_back(address);
 	std::vector<policy::Members> all;
 	for (auto &[combination, members] : addresses) {
-		const auto id = set_for(combination);
+		const auto id = set_for(combination, selectors);
 		if (!id)
 			return fail(ErrorKind::invalid_argument,
 				    text("the Kubernetes sources need ", addresses.size(),
@@ -176,7 +222,7 @@ Result<bool> SelectorSets::sync(const policy::Resolved *active)
 	const std::scoped_lock lock(mutex_);
 	if (changed_.empty())
 		return false;
-	const Selectors selectors = active ? policy::selectors_of(active->written) : Selectors();
+	const Selectors selectors = active ? selectors_in_use(active->written) : Selectors();
 	const std::vector<Matcher> matchers(selectors.begin(), selectors.end());
 	std::vector<Address> ready;
 	std::ranges::copy_if(changed_, std::back_inserter(ready), [&](const Address &address) {
@@ -222,11 +268,14 @@ std::string SelectorSets::workload_of(const Address &address) const
 	const auto found = objects_.find(address);
 	if (found == objects_.end())
 		return {};
-	const Object &newest =
-		*std::find_if(found->second.rbegin(), found->second.rend(),
-			      [&](const Object &each) { return !has_lost_address(each, found->second); });
-	const std::string pod_namespace = Scope::of_list(newest.scope).pod_namespace;
-	return text(pod_namespace.empty() ? "node" : pod_namespace, '/', newest.name);
+	const auto newest =
+		std::find_if(found->second.rbegin(), found->second.rend(), [&](const Object &each) {
+			return !each.is_stale() && !has_lost_address(each, found->second);
+		});
+	if (newest == found->second.rend())
+		return {};
+	const std::string pod_namespace = Scope::of_list(newest->scope).pod_namespace;
+	return text(pod_namespace.empty() ? "node" : pod_namespace, '/', newest->name);
 }
 
 std::size_t SelectorSets::member_count(const model::KubernetesSource &selector) const

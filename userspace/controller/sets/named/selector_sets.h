@@ -14,22 +14,28 @@ using Selectors = std::vector<model::KubernetesSource>; // ascending
 
 [[nodiscard]] Scope scope_of(const model::KubernetesSource &selector);
 
+// The last known members of a scope are in a list of their own, which older releases match with no selector.
+[[nodiscard]] std::string stale_list_name(std::string_view list_name);
+[[nodiscard]] std::string_view current_list_name(std::string_view list_name); // of either list
+// Returns the changes that make the members of these lists stale.
+[[nodiscard]] Lists made_stale(const Lists &scopes);
+
 // Safe from every thread.
 class SelectorSets {
 public:
 	explicit SelectorSets(SetWriter writer) : writer_(std::move(writer)) {}
 
-	// Takes the new content of a scope; null: it has none. The address sets follow in sync().
-	void put(const std::string &list_name, SharedList list);
-	// Creates the sets that the selectors need with the current objects.
-	[[nodiscard]] Result<std::vector<policy::Members>> bind(const Selectors &selectors);
+	// Takes the new content of some scopes; null: it has none. The address sets follow in sync().
+	void put(const Lists &changes);
+	// Creates the sets that the selectors of the policy need with the current objects.
+	[[nodiscard]] Result<std::vector<policy::Members>> bind(const model::Policy &policy);
 	// Writes the changes since the last call. It leaves out the addresses for which `active` has no
 	// alias, and returns whether there are any.
 	[[nodiscard]] Result<bool> sync(const policy::Resolved *active);
 	void recheck_all(); // in the next sync(), for a new policy
 	void erase_unused(const policy::Resolved *active);
 
-	// Returns "namespace/pod" or "node/name", or the empty string.
+	// Returns "namespace/pod" or "node/name", or the empty string. A stale member has no name.
 	[[nodiscard]] std::string workload_of(const Address &address) const;
 	[[nodiscard]] Selectors matching(const Selectors &selectors, const Address &address) const;
 	[[nodiscard]] std::size_t member_count(const model::KubernetesSource &selector) const;
@@ -38,9 +44,13 @@ private:
 	struct Object {
 		std::string scope, name, labels;
 		bool is_terminating;
+		[[nodiscard]] bool is_stale() const
+		{
+			return current_list_name(scope) != scope;
+		}
 		bool operator==(const Object &) const = default;
 	};
-	// A terminating pod has lost its address if another pod has it.
+	// A terminating pod has lost its address if another pod has it. A stale pod is no proof of that.
 	[[nodiscard]] static bool has_lost_address(const Object &object, std::span<const Object> sharing);
 	struct Matcher {
 		explicit Matcher(const model::KubernetesSource &selector);
@@ -56,10 +66,12 @@ private:
 		std::vector<Matcher> matchers;
 		std::set<Address> members;
 	};
+	void put(const std::string &list_name, SharedList list);
+	[[nodiscard]] Selectors selectors_in_use(const model::Policy &policy) const;
 	[[nodiscard]] Selectors matching(const Selectors &selectors, std::span<const Matcher> matchers,
 					 const Address &address) const;
 	[[nodiscard]] bool contains(const Combination &combination, const Address &address) const;
-	[[nodiscard]] Result<SetId> set_for(const Selectors &selectors);
+	[[nodiscard]] Result<SetId> set_for(const Selectors &selectors, const Selectors &in_use);
 	[[nodiscard]] Result<> write(Combination &combination, std::span<const Address> addresses, bool adds);
 
 	mutable std::mutex mutex_;

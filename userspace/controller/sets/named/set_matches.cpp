@@ -1,6 +1,7 @@
 // Searches the sets as they are written, and asks the feeds for their entries.
 #include "controller/sets/named/set_matches.h"
 
+#include "policy/sets/aliases.h"
 #include "base/timestamps.h"
 #include "policy/hosts/hosts.h"
 
@@ -101,6 +102,9 @@ std::vector<SetMatch> set_matches(const NamedSets &sets, const model::Packet &pa
 	if (!active)
 		return {};
 	const auto &groups = active->written.source_groups;
+	const bool is_stale = group.ends_with(policy::stale_group_suffix) &&
+			      std::ranges::count(groups, group, &model::SourceGroup::id) == 0;
+	group.remove_suffix(is_stale ? policy::stale_group_suffix.size() : 0);
 	const auto deciding = std::ranges::find(groups, group, &model::SourceGroup::id);
 	Search search(sets, *active, packet, name);
 	for (const model::InboundRule &each : active->written.inbound)
@@ -115,6 +119,13 @@ std::vector<SetMatch> set_matches(const NamedSets &sets, const model::Packet &pa
 			    "source",
 			    sets.selectors().workload_of(packet.source),
 			    "Kubernetes integration " + selector.integration});
+	for (const model::KubernetesSource &selector : deciding->sources.kubernetes)
+		if (is_stale &&
+		    !sets.selectors().matching({policy::stale_form(selector)}, packet.source).empty())
+			search.add({{},
+				    "source",
+				    "a last known member",
+				    "unreachable Kubernetes integration " + selector.integration});
 	if (rule == model::threat_rule_id)
 		search.add_threat_feeds();
 	if (const auto found = std::ranges::find(deciding->rules, rule, &model::Rule::id);

@@ -1,0 +1,131 @@
+// Tests what the members of Kubernetes sources may send when they are stale.
+#include "abi/verdict.h"
+#include "base/address.h"
+#include "controller/sets/named/test_tables.h"
+#include "policy/policy.h"
+#include "policy/sets/lists/test_lists.h"
+
+#include <doctest/doctest.h>
+
+namespace neuwerk::sets {
+
+namespace {
+
+constexpr std::string_view document = R"(
+default_policy: deny
+source_groups:
+  - id: web
+    mode: enforce
+    priority: 5
+    sources: {cidrs: [10.0.1.0/24], kubernetes: [{integration: east, pod_selector: {namespace: shop, match_labels: {app: web}}}]}
+    rules:
+      - {id: own, action: allow, match: {proto: tcp, dst_ports: [1]}}
+      - {id: watched, action: deny, mode: audit, match: {proto: tcp, dst_ports: [4]}}
+      - {id: mail, action: deny, match: {proto: tcp, dst_ports: [2]}}
+  - id: db
+    mode: enforce
+    priority: 5
+    sources: {kubernetes: [{integration: east, pod_selector: {namespace: shop, match_labels: {app: db}}}]}
+    default_action: allow
+  - id: all
+    mode: enforce
+    priority: 5
+    sources: {cidrs: [10.0.0.0/16]}
+    rules: [{id: common, action: allow, match: {proto: tcp, dst_ports: [2, 3]}}]
+)";
+constexpr const char *web = "10.0.0.5", *db = "10.0.0.6", *fixed = "10.0.1.1";
+
+struct Pods : TestTables {
+	void compile(SelectorSets &with)
+	{
+		auto members = with.bind(written);
+		REQUIRE(members);
+		compiled = policy::compile(written, {}, {}, {.tables = file.tables(), .members = *members})
+				   .value();
+	}
+	void follow()
+	{
+		if (!compiled || selectors.sync(compiled->resolved().get()).value())
+			compile(selectors);
+		selectors.recheck_all();
+		REQUIRE_FALSE(selectors.sync(compiled.value().resolved().get()).value());
+	}
+	[[nodiscard]] std::string open_ports(const char *source) const
+	{
+		std::string open;
+		for (const std::uint16_t port : {1, 2, 3, 4})
+			if (policy::walk(compiled.value(),
+					 {parse_address(source).value(), ipv4(0xc0000201), 6, 40000, port})
+				    .verdict == NW_VERDICT_forwarded_in_xdp)
+				open += std::to_string(port);
+		return open;
+	}
+
+	model::Policy written = policy::accept(document, policy::Syntax::yaml, {}).value().policy;
+	std::optional<policy::CompiledPolicy> compiled;
+	Lists current{{"shop/east", list_of({"10.0.0.5\tw\t,app=web,", "10.0.0.6\td\t,app=db,"})}};
+};
+
+} // namespace
+
+TEST_CASE_FIXTURE(Pods, "a stale member keeps the denies of its group, and loses its allows")
+{
+	selectors.put(current);
+	follow();
+	const std::string of_member = open_ports(web);
+	REQUIRE(of_member.starts_with("13"));
+	CHECK(open_ports(db) == "1234");
+	selectors.put(made_stale(current));
+	follow();
+	CHECK(open_ports(web) == "3");
+	CHECK(open_ports(db) == "23");
+	CHECK(open_ports(fixed) == of_member);
+	CHECK(selectors.workload_of(parse_address(web).value()).empty());
+	selectors.put({{"shop/east", current.at("shop/east")}, {"stale:shop/east", nullptr}});
+	follow();
+	CHECK(open_ports(web) == of_member);
+}
+
+TEST_CASE_FIXTURE(Pods, "a start with stale members opens nothing under the pinned policy or the next one")
+{
+	selectors.put(current);
+	follow();
+	SelectorSets restarted(writer("kubernetes:"));
+	restarted.put({{"stale:shop/east", current.at("shop/east")}});
+	REQUIRE(restarted.bind(written));
+	CHECK(open_ports(web).starts_with("13"));
+	compile(restarted);
+	CHECK(open_ports(web) == "3");
+}
+
+TEST_CASE_FIXTURE(Pods, "an allow of some requests denies all requests of a stale member to its host")
+{
+	written = policy::accept(R"(
+default_policy: allow
+source_groups:
+  - id: web
+    mode: enforce
+    sources: {kubernetes: [{integration: east, pod_selector: {namespace: shop, match_labels: {app: web}}}]}
+    rules:
+      - {id: read, action: allow, match: {proto: tcp, tls: {mode: intercept, http: {request: {host: {exact: [a.example]}, methods: [GET]}}}}}
+)",
+				 policy::Syntax::yaml, {})
+			  .value()
+			  .policy;
+	selectors.put(made_stale(current));
+	follow();
+	const model::SourceGroup &copy = compiled.value().effective(written).source_groups.at(1);
+	CHECK(copy.id == "web:stale");
+	CHECK(copy.rules.at(0).action == model::Action::deny);
+	CHECK(copy.rules.at(0).match.tls->http ==
+	      model::Http{model::HttpRequest{.host = model::HttpHost{.exact = {"a.example"}}}});
+}
+
+TEST_CASE_FIXTURE(Pods, "a stale pod does not take the address of a terminating one")
+{
+	selectors.put({{"shop/east", list_of({"10.0.0.5\tw\t,app=web,\tt"})},
+		       {"stale:other/west", list_of({"10.0.0.5\tx\t,"})}});
+	CHECK(selectors.workload_of(parse_address(web).value()) == "shop/w");
+}
+
+} // namespace neuwerk::sets
