@@ -5,6 +5,7 @@
 #include "base/printable.h"
 #include "base/text.h"
 #include "base/timestamps.h"
+#include "controller/policy/interpretation.h"
 
 #include <sys/stat.h>
 
@@ -24,13 +25,24 @@ bool is_from_a_file(const PolicyRecord &record)
 	return record.source == "init" || record.source == "file";
 }
 
-// Returns the document as a write would store it.
-Result<std::string> stored_form(const std::string &file, const PolicyConfig &config)
+// Returns the document as a write after `record` would store it. The source of a converted record gives that
+// record's document.
+Result<std::string> stored_form(const std::string &file, const PolicyConfig &config,
+				const PolicyRecord &record)
 {
-	const model::Action fallback = config.default_allow ? model::Action::allow : model::Action::deny;
-	return policy::accept(file, policy::syntax_of(file),
-			      {.default_if_absent = fallback, .binds_strictly = config.binds_strictly})
-		.map([](policy::Accepted &&accepted) { return std::move(accepted.stored); });
+	const policy::Terms terms{.default_if_absent =
+					  config.default_allow ? model::Action::allow : model::Action::deny,
+				  .binds_strictly = config.binds_strictly,
+				  .conversion = policy::Conversion::disable_misleading};
+	return interpret(file, policy::syntax_of(file), terms, record, nullptr).map([&](Interpreted &&read) {
+		return read.is_unchanged ? record.document : std::move(read.stored);
+	});
+}
+
+bool is_text_of(const std::string &file, const PolicyConfig &config, const PolicyRecord &record)
+{
+	const bool has_own_text = !record.yaml.empty() && record.language != 1 && !record.has_conversions;
+	return record.yaml == file || (!has_own_text && stored_form(file, config, record) == record.document);
 }
 
 } // namespace
@@ -80,15 +92,25 @@ Result<> PolicyFile::load_if_edited(bool may_load)
 	const auto file = context_.files.read(config.policy.file);
 	if (!file)
 		return tl::unexpected(file.error());
-	if (digests_.starts_with(digest_line(*file)))
-		return has_kept_edit_ ? report_kept_edit(config.policy, *file) : Result<>();
-	const auto document = stored_form(*file, config.policy);
+	const bool is_known = digests_.starts_with(digest_line(*file));
+	if (is_known && has_kept_edit_)
+		return report_kept_edit(config.policy, *file);
+	if (is_known && policy_.controller().current_record().language != 1)
+		return {};
 	const auto current = policy_.policies().policy();
-	if (!document || !current)
-		return tl::unexpected(document ? current.error() : document.error());
+	const auto document = current.and_then(
+		[&](const PolicyRecord &record) { return stored_form(*file, config.policy, record); });
+	if (is_known) { // The second digest may be that of the document before its conversion.
+		if (document && *document == current->document && !digests_.ends_with(digest_line(*document)))
+			remember(digest_line(*file) + digest_line(*document));
+		return {};
+	}
+	if (!document)
+		return tl::unexpected(document.error());
 	const bool is_its_source = is_source_of(*current);
+	std::string loaded_document = *document;
 	if (*document != current->document &&
-	    (is_its_source || !digests_.empty() || !is_superseded(*document, *current))) {
+	    (is_its_source || !digests_.empty() || !is_superseded(*file, *current))) {
 		if (!may_load || !is_its_source)
 			return fail(ErrorKind::conflict,
 				    text("it differs from revision ", current->revision, ", which came from ",
@@ -107,8 +129,9 @@ Result<> PolicyFile::load_if_edited(bool may_load)
 			return tl::unexpected(written.error());
 		for (const std::string &warning : written->warnings)
 			log::warning(warning);
+		loaded_document = policy_.policies().policy().value_or(PolicyRecord()).document;
 	}
-	remember(digest_line(*file) + digest_line(*document));
+	remember(digest_line(*file) + digest_line(loaded_document));
 	return {};
 }
 
@@ -122,7 +145,8 @@ bool PolicyFile::keeps_revision(const PolicyConfig &fresh, const std::string &fi
 								    : was_applied_since_edit(fresh, file));
 	reloaded_ = Reloaded{digest_line(file), keeps};
 	if (keeps && !digests_.starts_with(reloaded_->file_digest))
-		remember(reloaded_->file_digest + digest_line(stored_form(file, fresh).value_or("")));
+		remember(reloaded_->file_digest +
+			 digest_line(stored_form(file, fresh, *current).value_or("")));
 	return keeps;
 }
 
@@ -135,14 +159,11 @@ bool PolicyFile::was_applied_since_edit(const PolicyConfig &config, const std::s
 	if (!history || history->empty() || stat(config.file.c_str(), &status) != 0)
 		return false;
 	const std::int64_t edited_ms = status.st_ctim.tv_sec * 1000 + status.st_ctim.tv_nsec / 1'000'000;
-	std::optional<Result<std::string>> document;
 	for (const PolicyRecord &each : std::span(*history).subspan(1)) {
 		if (parse_time_ms(each.time).value_or(0) < edited_ms)
 			continue;
 		const auto record = policy_.policies().policy_at(each.revision);
-		if (!document)
-			document = stored_form(file, config);
-		if (record && (record->yaml.empty() ? *document == record->document : record->yaml == file))
+		if (record && is_text_of(file, config, *record))
 			return true;
 	}
 	return false;
@@ -165,8 +186,9 @@ Result<> PolicyFile::report_kept_edit(const PolicyConfig &config, const std::str
 	const auto current = policy_.policies().policy();
 	if (!current)
 		return tl::unexpected(current.error());
-	has_kept_edit_ = current->mode != "enforce" || (!digests_.ends_with(digest_line(current->document)) &&
-							stored_form(file, config) != current->document);
+	has_kept_edit_ =
+		current->mode != "enforce" || (!digests_.ends_with(digest_line(current->document)) &&
+					       stored_form(file, config, *current) != current->document);
 	if (!has_kept_edit_)
 		return {};
 	return fail(ErrorKind::conflict,
@@ -195,16 +217,19 @@ void PolicyFile::remember(std::string digests)
 
 // Without a digest, as after an upgrade, a file counts as unedited if it is older than the current revision
 // or is the last file in the history.
-bool PolicyFile::is_superseded(const std::string &document, const PolicyRecord &current) const
+bool PolicyFile::is_superseded(const std::string &file, const PolicyRecord &current) const
 {
-	struct stat file {};
-	if (stat(policy_.controller().config().policy.file.c_str(), &file) == 0 &&
-	    file.st_mtime < parse_time_ms(current.time).value_or(0) / 1000)
+	const PolicyConfig config = policy_.controller().config().policy;
+	struct stat status {};
+	if (stat(config.file.c_str(), &status) == 0 &&
+	    status.st_mtime < parse_time_ms(current.time).value_or(0) / 1000)
 		return true;
 	const auto history = policy_.policies().policy_history().value_or(std::vector<PolicyRecord>());
 	const auto last = std::ranges::find_if(history, is_from_a_file);
-	return last != history.end() &&
-	       policy_.policies().policy_at(last->revision).value_or(PolicyRecord()).document == document;
+	if (last == history.end())
+		return false;
+	const auto record = policy_.policies().policy_at(last->revision);
+	return record && stored_form(file, config, *record) == record->document;
 }
 
 bool PolicyFile::is_only_writer() const

@@ -25,7 +25,7 @@ private:
 	// These run on the policy writer, with the lock of the control thread held.
 	void compare(bool may_load);
 	[[nodiscard]] Result<> load_if_edited(bool may_load);
-	[[nodiscard]] bool is_superseded(const std::string &document, const PolicyRecord &current) const;
+	[[nodiscard]] bool is_superseded(const std::string &file, const PolicyRecord &current) const;
 	[[nodiscard]] bool keeps_revision(const PolicyConfig &fresh, const std::string &file);
 	[[nodiscard]] bool was_applied_since_edit(const PolicyConfig &config, const std::string &file) const;
 	void finish_reload();

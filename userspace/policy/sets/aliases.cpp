@@ -67,6 +67,7 @@ void keep_only_denial(model::Rule &rule)
 		rule.has_written_names = rule.has_written_names.value_or(has_names(rule.match));
 		rule.match = {.destinations = {no_destination}};
 		rule.strict_dns_binding = false;
+		rule.is_converted = {};
 	} else if (std::exchange(rule.action, model::Action::deny) == model::Action::allow) {
 		model::Tls tls = *rule.match.tls;
 		const auto request = std::exchange(tls.http, std::nullopt).value_or(model::Http()).request;
