@@ -41,6 +41,15 @@ class Machine(WorkstationTest):
         self.assertEqual(terminal.fetch("denied.test"), CANNOT_RESOLVE)
         self.assertEqual(offered(terminal.finish()), ["denied.test"])
 
+    def test_a_wildcard_opens_a_private_address_only_in_a_search_domain(self):
+        ipv6.ip(self.internet, "route add local 172.16.5.0/24 dev lo")
+        self.upstream.add("wiki.origin.test", "172.16.5.9")
+        self.upstream.add("wiki.partner.test", "172.16.5.10")
+        names = ["wiki.origin.test", "wiki.partner.test"]
+        codes, summary = self.fetch(names, "--allow", "*.origin.test", "--allow", "*.partner.test")
+        self.assertEqual((codes, offered(summary)), ([0, CANNOT_CONNECT], ["wiki.partner.test:80"]), summary)
+        self.assertEqual(self.fetch(names, "--allow", "*.origin.test", "--allow", "wiki.partner.test:80")[0], [0, 0])
+
     def test_no_policy_opens_the_machine_or_its_link_in_either_family(self):
         (self.folder / "open.json").write_text(json.dumps(policy_of(default="allow")))
         terminal = self.terminal("--policy", "open.json")

@@ -13,6 +13,7 @@ from workstation import CURL, OWN_ETC, WorkstationTest, offered, replace
 
 DOMAIN, SHORT_NAMES = ".origin.test", ("files", "git", "index", "registry")
 HOSTS = FILES, GIT, _, REGISTRY = [name + DOMAIN for name in SHORT_NAMES]
+SSH = "ssh" + DOMAIN
 CLIENTS = ["pip", "uv", "npm", "git-https", "git-ssh", "go", "maven", "apt"]
 TRUST = """export PIP_CERT=$SSL_CERT_FILE GIT_SSL_CAINFO=$SSL_CERT_FILE NODE_EXTRA_CA_CERTS=$SSL_CERT_FILE
     export JAVA_TOOL_OPTIONS="-Djavax.net.ssl.trustStore=$PWD/trust.p12 -Djavax.net.ssl.trustStorePassword=public\""""
@@ -105,6 +106,22 @@ class RealClients(WorkstationTest):
         self.install(terminal)
         terminal.ask(f"{CURL} https://other{DOMAIN}")
         self.assertEqual(offered(terminal.finish()), [f"other{DOMAIN}"])
+
+    def test_a_wildcard_with_ports_is_enough(self):
+        terminal = self.terminal(*allowing(f"*{DOMAIN}:443", f"{GIT}:22", f"{REGISTRY}:80"), before=TRUST)
+        self.install(terminal)
+        self.assertEqual(terminal.finish(), "")
+
+    def test_ssh_on_port_443_passes_under_a_name_and_under_a_wildcard(self):
+        address = "192.0.2.22"  # The web server has the port at every other address.
+        self.upstream.add(SSH, address)
+        ipv6.ip(self.internet, f"address add {address}/32 dev lo")
+        self.internet.run("nft", f"add table ip ssh; add chain ip ssh in {{ type nat hook prerouting priority dstnat; }}; "
+                                 f"add rule ip ssh in ip daddr {address} tcp dport 443 dnat to {address}:22", check=True)
+        command = f"ssh -F none -i ssh-key -o UserKnownHostsFile=/dev/null -o StrictHostKeyChecking=no -o BatchMode=yes -p 443 root@{SSH} echo welcome"
+        for allowed in (SSH, f"*{DOMAIN}"):
+            done = self.shell(command, *allowing(f"{allowed}:443"))
+            self.assertEqual(done.stdout, "welcome\n", done.stderr)
 
     def test_every_client_trusts_the_temporary_ca(self):
         requests = [f"{method}=https://{name}/*" for name in HOSTS for method in ("GET", "HEAD")]
