@@ -209,7 +209,7 @@ std::string Session::bypass_advice() const
 	if (required_host_.empty())
 		return text("add an allow rule for ", format_address(gate_.destination().address),
 			    " without `tls` before the intercepting rule");
-	return text("add an allow rule with `tls: {sni: [", required_host_,
+	return text("add an allow rule with `hosts: [", required_host_, "], tls: {sni: [", required_host_,
 		    "]}` before the intercepting rule");
 }
 
