@@ -95,10 +95,10 @@ class RealClients(LiveTest):
                 for name in set(tried) - allowed:
                     self.assertIn(name, output, "the client reports its attempt")
 
-    def check(self, server, command=None, validates=False, keeps_alias=False):
+    def check(self, server, command=None, validates=False, keeps_alias=False, wildcards=None):
         (self.folder / "resolv.conf").write_text(f"nameserver {server}\n")
         upstream = self.publish(ALIAS_TTL_S)
-        self.appliance.apply(ipv6.dual(rule("shop", "allow", hosts=list(self.addresses), proto="tcp", dst_ports=PORTS)))
+        self.appliance.apply(ipv6.dual(rule("shop", "allow", hosts=wildcards or list(self.addresses), proto="tcp", dst_ports=PORTS)))
         if command:
             self.serve(self.appliance.client, server, command)
         self.lookup(server, "probe", "aaaa")
@@ -120,6 +120,9 @@ class RealClients(LiveTest):
 
     def test_directly_over_ipv6(self):
         self.check(PROXY6)
+
+    def test_under_wildcards(self):
+        self.check(PROXY, wildcards=[f"{client}-*.shop.test" for client in [*real_programs.COMMANDS, "probe"]])
 
     def test_behind_unbound(self):
         self.check(LOCAL, real_resolvers.unbound(self.folder, PROXY), keeps_alias=True)

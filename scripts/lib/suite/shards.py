@@ -31,9 +31,9 @@ PACKET_TESTS = {
     "packets": [*(f"e2e_{name}" for name in ("admission", "blocks", "both_forms", "closing", "explain", "first_burst", "flow_growth",
                                              "fragments", "gateway", "ipv6", "links", "nat", "path", "routes", "streams")),
                 "topology_second_router"],
-    "names": [*(f"names_{name}" for name in ("bypass", "decisions", "hosts", "lifetime")), "sets_lists", "sets_policy",
+    "names": [*(f"names_{name}" for name in ("bypass", "decisions", "hosts", "lifetime", "safe_defaults")), "sets_lists", "sets_policy",
               *(f"service_{name}" for name in ("admission", "any_resolver", "client_address", "external_address", "guards", "http",
-                                               "interception", "lifecycle", "prefetch", "recovery", "tls_rules", "unrelated_rules"))],
+                                               "interception", "lifecycle", "prefetch", "recovery", "safe_defaults", "tls_rules", "unrelated_rules"))],
 }
 
 TIDY = Stage("tidy", command("scripts/tidy"), 1)
@@ -46,7 +46,7 @@ SHARDS = [
     Stage("tsan-unit", sanitizers.tsan_unit, 4, ("userspace/",)),
     Stage("tsan-proxy", sanitizers.tsan_proxy, 3, ("userspace/proxy/", "userspace/policy/inspection/")),
     Stage("tsan-poller", sanitizers.tsan_poller, 3, ("userspace/dataplane/",)),
-    Stage("upgrade", rolling_upgrade, 4, CODE),
+    Stage("upgrade", rolling_upgrade, 8, CODE),
     Stage("soak-releases", Soak([f"e2e_released_{name}" for name in ("data", "fabric", "fleet", "configs")]), 3,
           ("tests/compatibility/", "userspace/store/", "userspace/cluster/", "userspace/controller/")),
     Stage("fuzz", fuzzing.fuzz, 4, PARSERS),
