@@ -26,7 +26,7 @@ class TimedGateway:
         self.name = name
         self.processes: list[str] = []
         self.node = node = appliance.Appliance(f"{topic}-{name}", start=False)
-        node.config |= {"policy": {"dns_binding": "strict"}, "dns": {"upstreams": [hosts.FAR]},
+        node.config |= {"dns": {"upstreams": [hosts.FAR]},
                         "dataplane": {"ports": [port | {"mode": mode} for port in appliance.PORTS["two-arm"]]}}
         hold.enter_context(node)
         self.interfaces = ((node.client, "eth0"), (node.internet, "eth0"), (node.gate, "inside"), (node.gate, "outside"))

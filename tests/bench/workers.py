@@ -46,7 +46,7 @@ class Gateway:
         from https_loads import ADDRESSES, NAME, POLICY  # These read NW_BIN_DIR.
         from lab import appliance, client_hellos, dns_proxy, hosts
         self._node = node = appliance.Appliance(f"bench-workers-{mode}-{workers}", start=False)
-        node.config |= {"policy": {"dns_binding": "strict"}, "dns": {"upstreams": [hosts.FAR]},
+        node.config |= {"dns": {"upstreams": [hosts.FAR]},
                         "dataplane": {"ports": [port | {"mode": mode} for port in appliance.PORTS["two-arm"]]}}
         hold.enter_context(node)
         for host, interface in ((node.client, "eth0"), (node.internet, "eth0"), (node.gate, "inside"), (node.gate, "outside")):

@@ -70,7 +70,7 @@ class Rollout(FleetTest):
         eventually(lambda: control.progress()["rollout"] is None, "the roll-out ends", PATIENCE_S)
         self.assertEqual(control.ctl_run("config", "promote").returncode, 5)
 
-        canary.await_version(control.push(opening(WEB), "canary=canary&soak=1"))
+        canary.await_version(control.push(policy_of(rule("mail", "allow", hosts=["mail.example.org"])), "canary=canary&soak=1"))
         for machine in (canary, control):
             machine.stop()
             machine.up()

@@ -41,7 +41,8 @@ class ReleasedData(ClusterTest):
         self.assertEqual(self.node.answer_to(stored["tokens"]["revoked"]), "401")
         if "first_yaml" in stored:
             self.node.ctl("policy", "rollback", 1)
-            self.assertEqual(self.node.ctl_run("policy", "get").stdout, stored["first_yaml"])
+            converted = stored["first_yaml"].replace("{id: shop,", "{allow_private_answers: true, x-converted: true, id: shop,")
+            self.assertEqual(self.node.ctl_run("policy", "get").stdout, converted)
             self.assertEqual(self.node.explain("www.shop.example", "udp", 443)["rule"], "shop")
         if "inbound:" in stored.get("first_yaml", ""):  # feature levels 4 and 5
             questions = ((FAR, "tcp", 25), (FAR, "esp", None), (CLIENT, "tcp", 631), (FAR, "tcp", 631))

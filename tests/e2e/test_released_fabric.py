@@ -6,7 +6,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from lab.appliance import eventually, main
-from lab.dns_proxy import SHUT_S, WEB, open_world, reaches
+from lab.dns_proxy import SHUT_S, WEB, reaches
 from lab.fabric_daemons import PATIENCE_S, await_value, await_whole, plane_of, view_of
 from lab.hosts import TcpServer, answer_lines
 from lab.released_fabric import (
@@ -40,7 +40,7 @@ class ReleasedFabric(unittest.TestCase):
                 for archive in archives:
                     unpack(release / archive, state_of(self.node) / "fabric")
                 set_clock(self.node, self.recorded["time_s"] + LATER_S)
-                open_world(self.node)
+                self.node.internet.run("ip", "route", "add", "local", "100.64.0.0/10", "dev", "lo", check=True)  # as recorded
                 self.node.launch()
                 eventually(lambda: self.node.http("/ready/dataplane")[0] == 200 and view_of(self.node)["members"], "started", PATIENCE_S)
                 with contextlib.closing(TcpServer(self.node.internet, WEB, answer_lines)):

@@ -61,7 +61,7 @@ class RuleEdits(ClusterTest):
         away.start()
         document = self.nodes[0].ctl("policy", "get")
         self.assertEqual([each["id"] for each in document["source_groups"][0]["rules"][::1999]], ["r1", RULE_ID])
-        eventually(lambda: json.loads((away.directory / "state/policy.json").read_text()) == document, "its copy follows")
+        eventually(lambda: json.loads((away.directory / "state/policy.json").read_text()) == {"language": 2, **document}, "its copy follows")
         self.assertEqual(self.deciders(), {RULE_ID})
 
     def test_mistakes_are_named(self) -> None:

@@ -86,7 +86,7 @@ class Gateway(Machine):
         self.address, self.public = f"10.0.0.{10 + number}", f"203.0.113.{10 + number}"
         del self.config["cluster"], self.config["integration"]
         self.config |= {"server": {"name": f"gate{number}", "zone": "site"}, "secrets": {"directory": str(self.directory / "secrets")},
-                        "policy": {"internal_cidr": "10.0.0.0/8", "dns_binding": "strict"},
+                        "policy": {"internal_cidr": "10.0.0.0/8"},
                         "balancer": {"addresses": [RESOLVER], "drain_idle_secs": 5, "drain_delay_secs": 1},
                         "dns": {"upstreams": [FAR], "client_queries_per_second": 0}}
 

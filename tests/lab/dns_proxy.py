@@ -127,18 +127,16 @@ class Upstream:
 
 
 def by_name(pattern: str, action: str = "allow", name: str = "", **more: Any) -> Json:
-    """A rule with `proto` or `dst_ports` gets a strict DNS binding."""
     selectors = {key: more.pop(key) for key in ("proto", "dst_ports") if key in more}
-    return {"id": name or pattern, "action": action, "match": {"dns_hostname": pattern, **selectors},
-            **({"match_dns_binding": "strict"} if selectors else {}), **more}
+    return {"id": name or pattern, "action": action, "match": {"dns_hostname": pattern, **selectors}, **more}
 
 
 def group(*rules: Json, name: str = "apps", network: str = "10.0.0.0/25", mode: str = "enforce") -> Json:
     return {"id": name, "mode": mode, "sources": {"cidrs": [network]}, "rules": list(rules)}
 
 
-def document(*groups: Json) -> Json:
-    return {"default_policy": "deny", "source_groups": list(groups)}
+def document(*groups: Json, **keys: Json) -> Json:
+    return {"default_policy": "deny", "source_groups": list(groups), **keys}
 
 
 def open_world(appliance: Appliance) -> None:
@@ -182,8 +180,8 @@ class NamesTest(LiveTest):
         self.upstream.act = lambda _asked, answer: [answer]
         self.enforce(group(by_name(r"\.allowed$")))
 
-    def enforce(self, *groups: Json) -> None:
-        self.appliance.apply(document(*groups))
+    def enforce(self, *groups: Json, **keys: Json) -> None:
+        self.appliance.apply(document(*groups, **keys))
 
     def resolve(self, name: str, kind: int = A, source: str = CLIENT) -> Reply:
         return exchange(self.appliance.client, query(name, kind), source)

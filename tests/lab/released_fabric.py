@@ -31,7 +31,7 @@ from lab.surroundings import Surroundings
 
 APPLIANCE, PEER, PORT = "127.0.0.1", "127.0.0.2", 9450
 BLOCKED, UNBLOCKED, GRANTED, NOT_GRANTED = "100.64.0.1", "100.64.0.2", "100.64.1.1", "100.64.1.2"
-POLICY = document(group(rule("open", "allow", dst_cidrs=["100.64.0.0/24"]), by_name(r"\.allowed$")))
+POLICY = document(group(rule("open", "allow", dst_cidrs=["100.64.0.0/24"]), by_name(r"\.allowed$", allow_private_answers=True)))
 CACHED = {"short": "plain", "long": "compressed " * 50}
 HELLO, KEY_ID_AT = 0x10, slice(1, 4)  # in the header of a frame
 

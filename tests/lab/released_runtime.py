@@ -44,7 +44,8 @@ def running_gateway(set_seed: bytes = bytes(8)) -> Iterator[Appliance]:
 
 
 def server_rule(action: str, name: str, root_pem: str) -> Json:
-    return rule("named", action, proto="tcp", dst_ports=[HTTPS], tls={"sni": [name], "server_san": [name], "trust_anchors_pem": [root_pem]})
+    return rule("named", action, dst_ips=[FAR], proto="tcp", dst_ports=[HTTPS],
+                tls={"sni": [name], "server_san": [name], "trust_anchors_pem": [root_pem]})
 
 
 def is_served(connection: ssl.SSLSocket) -> bool:

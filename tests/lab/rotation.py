@@ -6,7 +6,7 @@ from lab.dns_proxy import Upstream, address_record, exchange, query
 from lab.hosts import Host
 
 ANSWER_COUNT = 32
-_numbers = itertools.count(int(ipaddress.IPv4Address("100.80.0.0")))
+_numbers = itertools.count(int(ipaddress.IPv4Address("100.144.0.0")))
 
 
 def rotate(client: Host, upstream: Upstream, name: str, address_count: int = 1600) -> list[str]:

@@ -39,7 +39,8 @@ def document(*rules, mode="enforce", default="deny"):
 
 
 def tls_rule(name, action="allow", ports=(HTTPS, HTTPS12), **tls):
-    return rule(name, action, proto="tcp", dst_ports=list(ports), tls=tls)
+    servers = {"dst_cidrs": ["0.0.0.0/0", "::/0"]} if action == "allow" and "sni" in tls else {}
+    return rule(name, action, proto="tcp", dst_ports=list(ports), tls=tls, **servers)
 
 
 def intercept(name, action="allow", ports=(HTTPS,), **http):

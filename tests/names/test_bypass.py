@@ -47,6 +47,7 @@ class Bypass(NamesTest):
 
     def test_another_server_name_is_a_finding(self) -> None:
         self.serve_tls()
+        self.enforce(group(by_name(r"\.allowed$", match_dns_binding="loose")))
         address = self.learn("shop.allowed")
         self.assertTrue(self.echoes_hello(address, "shop.allowed") and self.echoes_hello(address, "fronted.net"))
         found = self.finding(finding_type="tls_deny", dst_ip=address)

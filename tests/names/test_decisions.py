@@ -50,7 +50,7 @@ class Decisions(NamesTest):
         for port in (WEB, 443):
             self.assert_open(FAR, port)
         explained = self.appliance.explain(FAR, port=WEB)
-        self.assertEqual((explained["rule"], [each["hostname"] for each in explained["grants"]]), ("__dns_allowlist", ["far.allowed"]))
+        self.assertEqual((explained["rule"], [each["hostname"] for each in explained["grants"]]), (r"\.allowed$", ["far.allowed"]))
         self.assertRegex(self.appliance.ctl_run("explain", "--from", CLIENT, "--to", FAR, "--proto", "icmp").stdout,
                          r"name +far.allowed, resolved 20.*, until 20")
         self.enforce()
@@ -78,7 +78,8 @@ class Decisions(NamesTest):
 
     def test_85_86_groups_keep_to_themselves(self) -> None:
         ssh = {"id": "ssh", "action": "allow", "match": {"proto": "tcp", "dst_ports": [22]}}
-        self.enforce(group(by_name("allowed")), group(ssh, name="mute", network="10.0.0.128/25"), group(by_name("."), name="all", network="10.0.0.0/24"))
+        self.enforce(group(by_name("allowed")), group(ssh, name="mute", network="10.0.0.128/25"), group(by_name("."), name="all", network="10.0.0.0/24"),
+                     dns_order="first_group")
         address = self.learn("scoped.allowed")
         self.assertEqual(self.resolve("scoped.allowed", source=NEIGHBOUR).rcode, NXDOMAIN)
         self.assert_shut(address, source=NEIGHBOUR)
@@ -86,10 +87,10 @@ class Decisions(NamesTest):
         self.assert_open(address)
 
     def test_87_88_audit_mode_resolves_and_reports(self) -> None:
-        self.enforce(group(by_name("allowed"), mode="audit"))
+        self.enforce(group(by_name("allowed"), mode="audit"), dns_order="first_group")
         self.assert_open(self.learn("unmatched.net"))
         self.assertTrue(self.finding(hostname="unmatched.net")["audited"])
-        self.enforce(group(by_name("watched", "deny", mode="audit")))
+        self.enforce(group(by_name("watched", "deny", mode="audit"), by_name("net$")))
         self.assert_open(self.learn("watched.net"))
         self.assertEqual(self.finding(hostname="watched.net")["rule"], "watched")
 
@@ -144,6 +145,7 @@ class Decisions(NamesTest):
 
     def test_a_strict_rule_ends_encrypted_hellos_whose_outer_name_it_would_deny(self) -> None:
         self.upstream.zone["web.allowed"] = [dns_proxy.record("web.allowed", dns_proxy.HTTPS, b"\0\1\0" + struct.pack("!HH", 5, 3) + b"key", 300)]
+        self.enforce(group(by_name("^web", match_dns_binding="loose")))
         self.assertIn(b"key", self.resolve("web.allowed", dns_proxy.HTTPS).message)
         self.enforce(group(by_name("^web", proto="tcp")))
         self.assertEqual(self.resolve("web.allowed", dns_proxy.HTTPS).records[0], (dns_proxy.HTTPS, b"\0\1\0"))
@@ -156,11 +158,11 @@ class Decisions(NamesTest):
         self.assertGreater(difference["flows"]["ending"], 0)
 
     def test_97_the_cache_lists_addresses_by_name(self) -> None:
-        for name, address in (("z.allowed", "100.65.0.10"), ("z.allowed", "100.65.0.9"), ("y.allowed", "100.65.0.9")):
+        for name, address in (("z.allowed", "100.129.0.10"), ("z.allowed", "100.129.0.9"), ("y.allowed", "100.129.0.9")):
             self.learn(name, address)
         entries = [(each["hostname"], each["ips"]) for each in self.appliance.ctl("dns", "cache")]
-        self.assertEqual(entries[-2:], [("y.allowed", ["100.65.0.9"]), ("z.allowed", ["100.65.0.9", "100.65.0.10"])])
-        self.assertEqual([each["hostname"] for each in self.appliance.ctl("dns", "grants", "--address", "100.65.0.9")], ["y.allowed", "z.allowed"])
+        self.assertEqual(entries[-2:], [("y.allowed", ["100.129.0.9"]), ("z.allowed", ["100.129.0.9", "100.129.0.10"])])
+        self.assertEqual([each["hostname"] for each in self.appliance.ctl("dns", "grants", "--address", "100.129.0.9")], ["y.allowed", "z.allowed"])
         self.assertEqual(self.appliance.ctl("dns", "grants", "z.allowed", "--from", NEIGHBOUR), [])
 
     def test_98_the_longest_name_and_a_loop(self) -> None:

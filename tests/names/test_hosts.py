@@ -30,7 +30,6 @@ class Hosts(NamesTest):
     @classmethod
     def make(cls) -> Appliance:
         appliance = with_proxy("hosts", dataplane={"ipv6": True}, redirect=True)
-        appliance.config["policy"]["dns_binding"] = "strict"
         return appliance
 
     @classmethod
@@ -211,7 +210,7 @@ class Hosts(NamesTest):
         path.write_text(json.dumps(self.appliance.ctl("policy", "get")))
         self.assertEqual(self.appliance.ctl("policy", "validate", path)["warnings"], [])
 
-    def test_the_configured_binding_is_stored_and_the_file_comes_back_with_its_comments(self):
+    def test_the_default_binding_is_strict_and_the_file_comes_back_with_its_comments(self):
         text = """# The shop
 source_groups:
   - {id: apps, mode: enforce, sources: {cidrs: [10.0.0.0/25]}, rules: [
@@ -221,7 +220,6 @@ source_groups:
         path.write_text(text)
         revision = self.appliance.ctl("policy", "apply", "--yes", path)["revision"]
         self.assertTrue(self.appliance.ctl("policy", "diff", path)["equivalent"])
-        self.assertEqual(self.appliance.ctl("policy", "get")["match_dns_binding"], "strict")
         self.assert_shut(FAR)
         self.appliance.ctl("policy", "upgrade", path)
         self.assertEqual(self.appliance.ctl("policy", "diff", path)["examples"], [])

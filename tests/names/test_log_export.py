@@ -65,7 +65,8 @@ class LogExport(unittest.TestCase):
         self.logged(kind="dns_allowed", hostname="www.allowed", addresses=[address], rule_name="names", source_address=CLIENT)
         self.logged(kind="dns_denied", hostname="www.other", query_type="A")
         self.addCleanup(TcpServer(self.appliance.internet, INSPECTED, echo).close)
-        self.appliance.apply(ipv6.dual(*RULES, rule("sni", "allow", proto="tcp", dst_ports=[INSPECTED], tls={"sni": ["good.example"]})))
+        self.appliance.apply(ipv6.dual(*RULES, rule("sni", "allow", dst_cidrs=["0.0.0.0/0", "::/0"], proto="tcp", dst_ports=[INSPECTED],
+                                                    tls={"sni": ["good.example"]})))
         with self.appliance.client.connect((FAR, INSPECTED)) as connection:
             connection.sendall(hello_of("bad.example"))
             self.logged(kind="tls_denied", server_name="bad.example", source_port=connection.getsockname()[1])

@@ -43,7 +43,7 @@ class Two(NamesTest):
         for reason, act in (("txid", wrong_id), ("question", wrong_question)):
             self.first.act = act
             before = self.metric("dns_upstream_mismatch_total", reason=reason)
-            eventually(lambda reason=reason, before=before: self.learn(f"{reason}.allowed", "100.66.0.1")
+            eventually(lambda reason=reason, before=before: self.learn(f"{reason}.allowed", "100.130.0.1")
                        and self.metric("dns_upstream_mismatch_total", reason=reason) > before, "it is counted")
 
     def test_90_lies_alone_are_nxdomain_and_silence_is_servfail(self) -> None:

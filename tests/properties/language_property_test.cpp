@@ -72,7 +72,8 @@ void require_nothing_new(const std::string &before, const std::string &after, mo
 		REQUIRE(after == before);
 	for (std::size_t probe = 0; probe < before.size(); probe++)
 		// From 2 to 1, the name has stopped resolving, so the client gets no address to connect to.
-		if (after[probe] & ~before[probe] & compared_bits && !(before[probe] == '2' && after[probe] == '1'))
+		if (after[probe] & ~before[probe] & compared_bits &&
+		    !(before[probe] == '2' && after[probe] == '1'))
 			FAIL("probe ", probe, " passes now: ", before, " became ", after);
 }
 

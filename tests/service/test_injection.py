@@ -38,7 +38,7 @@ class InjectionTest(ServiceTest):
 
     def inject(self, *rules, injections=None, **more):
         """Returns the output."""
-        policy = document(*rules, **more) | {"dns_order": "packet", "inject": injections or [injection()]}
+        policy = document(*rules, **more) | {"inject": injections or [injection()]}
         done = self.appliance.ctl_run("policy", "apply", "--yes", "-", input=json.dumps(policy), check=True)
         return done.stdout + done.stderr
 
@@ -120,7 +120,7 @@ class Injection(InjectionTest):
         for changes, expected in (({}, INJECTED), ({"groups": ["others"]}, UNCHANGED), ({"enabled": False}, UNCHANGED)):
             policy = document(WEB) | {"inject": [injection(**changes)]}
             policy["source_groups"].append({"id": "others", "mode": "enforce", "sources": {"ips": ["10.9.0.1"]}, "rules": [WEB]})
-            self.appliance.apply(policy | {"dns_order": "packet"})
+            self.appliance.apply(policy)
             self.assertEqual(self.received(f"https://{NAME}/", *BEARER), expected)
             explained = self.appliance.ctl_run("explain", "--from", CLIENT, "--to", f"https://{NAME}/").stdout
             self.assertEqual("injection rule api" in explained, expected == INJECTED, explained)

@@ -43,7 +43,7 @@ class Parent(ServiceTest):
         super().setUp()
 
     def enforce(self, *rules):
-        self.appliance.apply(document(*rules) | {"dns_order": "packet"})
+        self.appliance.apply(document(*rules))
 
     def set_password(self, password, page):
         (self.folder / "password").write_text(password + "\n")
@@ -153,7 +153,7 @@ class SilentResolver(ServiceTest):
             self.assertIn("reason: policy", self.curl(f"http://{name}/", "-x", "10.0.0.1:3129", address=None).stdout)
 
     def test_an_intercepted_connection_does_not_wait(self):
-        self.appliance.apply(document(intercept("read", request={"methods": ["GET"]})) | {"dns_order": "packet"})
+        self.appliance.apply(document(intercept("read", request={"methods": ["GET"]})))
 
         def is_quick():
             begin = time.monotonic()
@@ -168,7 +168,7 @@ class ParentOnTheNode(ServiceTest):
 
     def test_it_is_not_sought_behind_the_outside_port(self):
         self.addCleanup(TcpServer(self.appliance.gate, MIRROR, mirror).close)
-        self.appliance.apply(document(rule("all", "allow")) | {"dns_order": "packet"})
+        self.appliance.apply(document(rule("all", "allow")))
         eventually(lambda: f"GET http://{NAME}" in self.curl(f"http://{NAME}/", "-x", "10.0.0.1:3129", address=None).stdout, "the parent answers")
 
 

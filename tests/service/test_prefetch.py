@@ -147,7 +147,7 @@ class SlowManyNames(PrefetchTest):
             times.append(time.monotonic())
             label = asked[13:13 + asked[12]].decode().lower()
             is_ipv4 = label.startswith("n") and asked[12 + len(wire(f"{label}.test")):].startswith(b"\0\1")
-            address = "100.65.{}.{}".format(*divmod(int(label[1:]), 256)) if is_ipv4 else ""
+            address = "100.129.{}.{}".format(*divmod(int(label[1:]), 256)) if is_ipv4 else ""
             return [response(asked, [address_record(f"{label}.test", address, 5)] if address else [])]
         self.upstream.act = answer
         begin = time.monotonic()
@@ -159,7 +159,7 @@ class SlowManyNames(PrefetchTest):
         print(f"ready after {took_s:.1f} s with {grant_count:.0f} grants, at most {busiest:.0f} queries per second")
         self.assertEqual(grant_count, 10_000)
         self.assertLessEqual(busiest, 660)
-        self.assertTrue(self.passes("100.65.39.15"))
+        self.assertTrue(self.passes("100.129.39.15"))
 
 
 class SlowSourceAddress(PrefetchTest):

@@ -22,7 +22,7 @@ PODS = {"kind": "PodList", "metadata": {"resourceVersion": "1"},
 
 def policy_with(*rules: Json) -> Json:
     source = {"integration": "east", "pod_selector": {"namespace": "shop", "match_labels": {"app": "web"}}}
-    return {"default_policy": "deny", "dns_order": "packet", "source_groups": [
+    return {"default_policy": "deny", "source_groups": [
         {"id": "pods", "mode": "enforce", "sources": {"kubernetes": [source]},
          "rules": [rule("own", "allow", dst_ips=[OWN]), rule("closed", "deny", dst_ips=[DENIED]), *rules]},
         {"id": "all", "mode": "enforce", "sources": {"cidrs": ["10.0.0.0/24"]},

@@ -98,7 +98,7 @@ class Routes(NamesTest):
             "": [],
             "      - {id: a, action: allow, match: {dst_ports: [70000]}}": [("error", 11, 52)],
             "      - {id: b, action: deny, match: {dst_ips: [192.0.2.1]}}": [("warning", 11, 9)],
-            "      - {id: c, action: allow, match: {tls: {sni: [a.test]}}}": [("warning", 11, 40), ("warning", 4, 5)],
+            "      - {id: c, action: allow, match: {tls: {sni: [a.test]}}}": [("error", 11, 46)],
             "  - {id: pods, mode: enforce, sources: {kubernetes: [{integration: k, node_selector: {}}]}}": [("error", None, None)],
             "tests:\n  - {name: 'a: b', from: 10.0.0.2, to: 192.0.2.2, proto: icmp, expect: allow}": [("error", 12, 5)],
             "x-a: b: c": [("error", 11, 7)],

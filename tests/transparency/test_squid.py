@@ -52,7 +52,7 @@ class BesideSquid(Comparison):
                                                   for kind, code, family in ((A, socket.AF_INET, 4), (AAAA, socket.AF_INET6, 6))]
         self.enforce(intercept("web", ports=(HTTP, HTTPS)), rule("rest", "allow"))
         ours = {False: self.seen_by_clients(cases, False)}
-        self.appliance.apply(document(default="allow") | {"dns_order": "packet"})
+        self.appliance.apply(document(default="allow"))
         ours[True] = self.seen_by_clients(cases, True)
         self.become_router()
         direct = self.seen_by_clients(cases, False)

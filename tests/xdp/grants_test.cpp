@@ -38,13 +38,16 @@ Granted grant_some(const properties::Scenario &scenario, properties::Random &ran
 	Granted granted;
 	for (const model::Packet &packet : scenario.packets)
 		for (std::size_t group = 0; group < scenario.policy.source_groups.size(); group++) {
-			const auto rules = policy::strict_rules_of(scenario.policy.source_groups[group]);
+			const model::SourceGroup &owner = scenario.policy.source_groups[group];
+			const auto rules = policy::strict_rules_of(owner);
 			const std::uint32_t pick = random.below(static_cast<std::uint32_t>(rules.size()) + 1);
 			const bool is_loose = pick == rules.size();
 			const __u64 word = nw_grant_word(
 				packet.destination.to_ipv4(), static_cast<__u16>(group),
 				static_cast<__u16>(is_loose ? std::uint32_t{NW_GRANT_SET_LOOSE} : pick + 1));
-			if (!random.chance(40) || !words.insert(word).second)
+			// The DNS proxy gives no address to a rule that only reports.
+			const bool is_filled = is_loose || !model::only_reports(owner, owner.rules[rules[pick]]);
+			if (!random.chance(40) || !is_filled || !words.insert(word).second)
 				continue;
 			REQUIRE(table.add(word));
 			granted.emplace(packet.destination, group, is_loose ? NW_GRANT_RULE : rules[pick]);
