@@ -135,7 +135,7 @@ void Gate::select_without_name(Protocol protocol)
 void Gate::select_into(std::shared_ptr<Selected> &slot, Protocol protocol, const std::string &name) const
 {
 	if (slot && slot->connection.protocol == protocol && slot->connection.name == name &&
-	    !slot->connection.is_name_from_tunnel)
+	    !slot->connection.is_name_from_tunnel && !slot->connection.awaits_hello)
 		return;
 	if (!name.empty() && name == format_address(packet_.destination))
 		return select_into(slot, protocol, "");
@@ -263,7 +263,8 @@ inspection::Verdict Gate::evaluate_tunnel()
 
 bool Gate::may_allow_anything()
 {
-	select(Protocol::other, ""); // The client has not shown yet whether it has a server name.
+	tunnel_.reset();
+	selected_ = std::make_shared<Selected>(Selected{{.packet = packet_, .awaits_hello = true}});
 	return evaluate().reason != Reason::blocked && selected_->selection.may_allow_anything();
 }
 

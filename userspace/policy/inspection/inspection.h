@@ -31,6 +31,7 @@ struct Connection {
 	// none, or the destination address.
 	std::string name = {};
 	bool is_name_from_tunnel = false; // The ClientHello has none, and `name` is the host of its CONNECT.
+	bool awaits_hello = false;        // `name` is empty, but the client may still send one.
 };
 
 // What is known of the server's side of a TLS handshake.

@@ -24,7 +24,7 @@ NameKind kind_of(const Connection &connection)
 	const bool is_https =
 		connection.protocol == Protocol::tls && connection.packet.destination_port == NW_PORT_HTTPS;
 	if (connection.name.empty())
-		return is_https ? NameKind::nameless_hello : NameKind::nameless;
+		return is_https && !connection.awaits_hello ? NameKind::nameless_hello : NameKind::nameless;
 	return is_https && connection.is_name_from_tunnel ? NameKind::tunnelled : NameKind::named;
 }
 
