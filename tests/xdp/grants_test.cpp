@@ -4,6 +4,7 @@
 
 #include "features/dns/proxy/grant_table.h"
 #include "path/grant.h"
+#include "policy/model/rule_traits.h"
 #include "policy/grant_sets.h"
 #include "properties/generate.h"
 #include "properties/shapes.h"
@@ -46,7 +47,8 @@ Granted grant_some(const properties::Scenario &scenario, properties::Random &ran
 				packet.destination.to_ipv4(), static_cast<__u16>(group),
 				static_cast<__u16>(is_loose ? std::uint32_t{NW_GRANT_SET_LOOSE} : pick + 1));
 			// The DNS proxy gives no address to a rule that only reports.
-			const bool is_filled = is_loose || !model::only_reports(owner, owner.rules[rules[pick]]);
+			const bool is_filled =
+				is_loose || !model::only_reports(owner, owner.rules[rules[pick]]);
 			if (!random.chance(40) || !is_filled || !words.insert(word).second)
 				continue;
 			REQUIRE(table.add(word));
