@@ -96,7 +96,7 @@ class OneNode(SourceTest, KnotTest):
 
     def test_s3_is_read_with_the_role_and_the_metadata_service_without_a_proxy(self) -> None:
         node = self.knots(1)[0]
-        self.aws.path = "/my.policies/eu/a b+c:ü@%41?.yaml"
+        self.aws.path = "/my.policies/eu/.././a b+c:ü@%41?.yaml"
         self.follow(node, f"s3:/{self.aws.path}")
         node.config["cloud"] = self.aws.settings(self.stack, node.gate, node.address)
         proxy = Document()
@@ -106,6 +106,16 @@ class OneNode(SourceTest, KnotTest):
         await_ports([node], 443)
         self.assertEqual(proxy.requests, [])
         self.assertNotIn("was not applied", node.log())
+
+    def test_a_pinned_version_is_loaded_instead_of_the_current_object(self) -> None:
+        node, version = self.knots(1)[0], "3/L4kqtJl+rmSp.d3_"
+        self.follow(node, f"s3://policies/policy.yaml?versionId={version}")
+        await_detail(node.up(), "the object has no version with this id", "policy_ready")
+        pinned = Document()
+        pinned.put(allowing(22))
+        self.aws.versions[version] = pinned
+        await_ports([node], 22)
+        self.assertEqual(self.document.requests, [])
 
     def test_slow_every_bad_document_keeps_the_policy_and_is_explained(self) -> None:
         node = self.https_node()

@@ -109,6 +109,7 @@ class Aws:
 
     def __init__(self, document: Document, path: str = "/policies/policy.yaml") -> None:
         self.document, self.path = document, path
+        self.versions: dict[str, Document] = {}  # the earlier ones, by their id
         self.rotate()
 
     def rotate(self) -> None:
@@ -131,9 +132,11 @@ class Aws:
             return 400, {}, f"<Error><Code>ExpiredToken</Code><Token-0>{token}</Token-0></Error>".encode()
         if not self._is_signed(request):
             return 403, {}, b"<Error><Code>SignatureDoesNotMatch</Code></Error>"
-        if urllib.parse.unquote(request.path) != self.path:
+        path, _, query = request.path.partition("?")
+        if urllib.parse.unquote(path) != self.path:
             return 404, {}, b"<Error><Code>NoSuchKey</Code></Error>"
-        return self.document.answer(request)
+        document = self.versions.get(dict(urllib.parse.parse_qsl(query))["versionId"]) if query else self.document
+        return document.answer(request) if document else (404, {}, b"<Error><Code>NoSuchVersion</Code></Error>")
 
     def _is_signed(self, request: Request) -> bool:
         found = re.fullmatch(r"AWS4-HMAC-SHA256 Credential=(\w+)/(\S+), ?SignedHeaders=(\S+), ?Signature=(\w+)",
@@ -143,7 +146,9 @@ class Aws:
         _, scope, names, signature = found.groups()
         if not {name.lower() for name in request.headers if name.lower().startswith("x-amz-")} <= set(names.split(";")):
             return False
-        canonical = "\n".join(["GET", urllib.parse.quote(urllib.parse.unquote(request.path)), "",
+        path, _, query = request.path.partition("?")
+        canonical = "\n".join(["GET", urllib.parse.quote(urllib.parse.unquote(path)),
+                               urllib.parse.urlencode(sorted(urllib.parse.parse_qsl(query)), quote_via=urllib.parse.quote),
                                *(f"{name}:{request.headers[name]}" for name in names.split(";")), "", names,
                                request.headers["x-amz-content-sha256"] or ""])
         key = f"AWS4{self.role['SecretAccessKey']}".encode()

@@ -153,8 +153,17 @@ void set_options(CURL *handle, const OutboundRequest &request, const OutboundOpt
 				 text("aws:amz:", signing->region, ':', signing->service).c_str());
 		curl_easy_setopt(handle, CURLOPT_USERNAME, signing->access_key_id.c_str());
 		curl_easy_setopt(handle, CURLOPT_PASSWORD, signing->secret_key.c_str());
-		curl_easy_setopt(handle, CURLOPT_PATH_AS_IS, 1L); // "a/../b" is a valid key in S3
 	}
+}
+
+// "a/../b" is a valid key in S3. libcurl 8.14 refuses CURLOPT_PATH_AS_IS with a signature, but it leaves the
+// path of a parsed URL alone.
+std::unique_ptr<CURLU, Cleanup> keep_path(CURL *handle, const std::string &written)
+{
+	std::unique_ptr<CURLU, Cleanup> url(curl_url());
+	if (curl_url_set(url.get(), CURLUPART_URL, written.c_str(), CURLU_PATH_AS_IS) == CURLUE_OK)
+		curl_easy_setopt(handle, CURLOPT_CURLU, url.get());
+	return url;
 }
 
 bool has_delimited_body(CURL *handle)
@@ -243,6 +252,7 @@ Result<OutboundResponse> fetch_with(const OutboundRequest &request, const Outbou
 	Download download{request, handle.get()};
 	set_transfer_options(handle.get(), download);
 	set_options(handle.get(), request, options);
+	const auto signed_url = options.signing ? keep_path(handle.get(), request.url) : nullptr;
 	curl_easy_setopt(handle.get(), CURLOPT_ERRORBUFFER, reason);
 	const CURLcode code = curl_easy_perform(handle.get());
 	if (code == CURLE_OK && options.needs_length && status_of(handle.get()) == 200 &&

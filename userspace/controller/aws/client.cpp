@@ -15,10 +15,27 @@ constexpr std::string_view rejected_credentials[] = {"ExpiredToken",   "InvalidT
 						     "AuthFailure",    "InvalidAccessKeyId",
 						     "RequestExpired", "TokenRefreshRequired"};
 
+// The start of a region's name tells its partition. GovCloud has the domain of the commercial regions.
+std::string_view domain_of(std::string_view region)
+{
+	constexpr std::pair<std::string_view, std::string_view> partitions[] = {
+		{"cn-", "amazonaws.com.cn"},    {"eusc-", "amazonaws.eu"},
+		{"us-iso-", "c2s.ic.gov"},      {"us-isob-", "sc2s.sgov.gov"},
+		{"us-isof-", "csp.hci.ic.gov"}, {"eu-isoe-", "cloud.adc-e.uk"}};
+	for (const auto &[start, domain] : partitions)
+		if (region.starts_with(start))
+			return domain;
+	return "amazonaws.com";
+}
+
+std::string name_of(Service service)
+{
+	return service == Service::s3 ? "s3" : "ec2";
+}
+
 } // namespace
 
-Client::Client(Settings settings, Dependencies deps)
-    : settings_(std::move(settings)), deps_(std::move(deps)), region_(settings_.region)
+Client::Client(Settings settings, Dependencies deps) : settings_(std::move(settings)), deps_(std::move(deps))
 {
 }
 
@@ -27,27 +44,28 @@ Metadata Client::metadata() const
 	return {settings_.metadata_endpoint, deps_.fetch, deps_.is_cancelled};
 }
 
-Result<std::string> Client::region()
+Result<std::string> Client::region_of(Service service)
 {
+	if (std::string configured = settings_.of(service).region; !configured.empty())
+		return configured;
 	const std::scoped_lock lock(mutex_);
-	if (!region_.empty())
-		return region_;
+	if (!own_region_.empty())
+		return own_region_;
 	auto found = metadata().read("placement/region");
 	if (!found)
 		return found;
 	if (!is_region(*found))
 		return fail(ErrorKind::unavailable,
 			    "instance metadata: the region is malformed; set cloud.aws.region");
-	return region_ = *found;
+	return own_region_ = *found;
 }
 
-Result<std::string> Client::endpoint_of(std::string_view subdomain)
+Result<std::string> Client::endpoint_of(Service service, std::string_view prefix)
 {
-	if (!settings_.endpoint.empty())
-		return settings_.endpoint;
-	return region().map([&](const std::string &name) {
-		return text("https://", subdomain, '.', name, ".amazonaws.com",
-			    name.starts_with("cn-") ? ".cn" : "");
+	if (std::string configured = settings_.of(service).endpoint; !configured.empty())
+		return configured;
+	return region_of(service).map([&](const std::string &region) {
+		return text("https://", prefix, name_of(service), '.', region, '.', domain_of(region));
 	});
 }
 
@@ -68,10 +86,9 @@ Result<Credentials> Client::credentials(bool were_rejected)
 	return fresh;
 }
 
-Result<api::OutboundResponse> Client::send_once(const std::string &service, api::OutboundRequest request,
-						bool is_retry)
+Result<api::OutboundResponse> Client::send_once(Service service, api::OutboundRequest request, bool is_retry)
 {
-	const auto place = region();
+	const auto place = region_of(service);
 	if (!place)
 		return tl::unexpected(place.error());
 	const auto role = credentials(is_retry);
@@ -81,11 +98,11 @@ Result<api::OutboundResponse> Client::send_once(const std::string &service, api:
 	request.redirect_limit_count = 0; // libcurl would send that header to the next host too.
 	request.is_cancelled = deps_.is_cancelled;
 	return deps_.fetch(request, {.needs_length = true,
-				     .signing = api::AwsSigning{*place, service, role->access_key_id,
+				     .signing = api::AwsSigning{*place, name_of(service), role->access_key_id,
 								role->secret_key}});
 }
 
-Result<api::OutboundResponse> Client::send(const std::string &service, const api::OutboundRequest &request)
+Result<api::OutboundResponse> Client::send(Service service, const api::OutboundRequest &request)
 {
 	auto response = send_once(service, request, false);
 	if (response && rejects_credentials(error_code_of(*response)))

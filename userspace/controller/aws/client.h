@@ -29,23 +29,24 @@ public:
 	{
 		return settings_;
 	}
-	[[nodiscard]] Result<std::string> region();
-	// Returns a URL without a path, such as https://ec2.eu-west-1.amazonaws.com for "ec2".
-	[[nodiscard]] Result<std::string> endpoint_of(std::string_view subdomain);
+	// Returns a URL without a path, such as https://ec2.eu-west-1.amazonaws.com. `prefix` precedes the
+	// host of a public endpoint.
+	[[nodiscard]] Result<std::string> endpoint_of(Service service, std::string_view prefix = {});
 	// Returns the response for any status. If AWS rejects the credentials, it retries once with new ones.
-	[[nodiscard]] Result<api::OutboundResponse> send(const std::string &service,
+	[[nodiscard]] Result<api::OutboundResponse> send(Service service,
 							 const api::OutboundRequest &request);
 	[[nodiscard]] Metadata metadata() const;
 
 private:
+	[[nodiscard]] Result<std::string> region_of(Service service);
 	[[nodiscard]] Result<Credentials> credentials(bool were_rejected);
-	[[nodiscard]] Result<api::OutboundResponse> send_once(const std::string &service,
-							      api::OutboundRequest request, bool is_retry);
+	[[nodiscard]] Result<api::OutboundResponse> send_once(Service service, api::OutboundRequest request,
+							      bool is_retry);
 
 	const Settings settings_;
 	const Dependencies deps_;
 	std::mutex mutex_; // guards the members below
-	std::string region_;
+	std::string own_region_;
 	std::optional<Credentials> credentials_;
 	Instant renewed_;
 };

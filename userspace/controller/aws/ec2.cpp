@@ -60,7 +60,7 @@ std::string explanation_of(const Ec2Error &error, const std::string &action, con
 	if (error.failure == Ec2Failure::denied)
 		return text("the role of the instance lacks ec2:", action, " for this resource");
 	if (error.failure == Ec2Failure::credentials)
-		return "check the role of the instance, cloud.aws.region and the clock of this node";
+		return "check the role of the instance, cloud.aws.ec2_region and the clock of this node";
 	if (error.failure != Ec2Failure::not_found && error.failure != Ec2Failure::rejected)
 		return {};
 	const auto root = parse_xml(body);
@@ -93,12 +93,13 @@ Error Ec2Error::to_error() const
 
 Ec2Result<XmlElement> call_ec2(Client &client, const Ec2Request &request)
 {
-	const auto response = client.endpoint_of("ec2").and_then([&](const std::string &endpoint) {
-		return client.send("ec2", {.url = endpoint + '/',
-					   .timeout_ms = request.timeout.count(),
-					   .headers = {"Content-Type: application/x-www-form-urlencoded"},
-					   .form = form_of(request),
-					   .limit_bytes = response_limit_bytes});
+	const auto response = client.endpoint_of(Service::ec2).and_then([&](const std::string &endpoint) {
+		return client.send(Service::ec2,
+				   {.url = endpoint + '/',
+				    .timeout_ms = request.timeout.count(),
+				    .headers = {"Content-Type: application/x-www-form-urlencoded"},
+				    .form = form_of(request),
+				    .limit_bytes = response_limit_bytes});
 	});
 	if (!response)
 		return fail_call(request, Ec2Failure::unreachable, response.error().what);
@@ -109,7 +110,7 @@ Ec2Result<XmlElement> call_ec2(Client &client, const Ec2Request &request)
 		return fail_call(request, Ec2Failure::server_error, root.error().what);
 	if (root->name != request.action + "Response")
 		return fail_call(request, Ec2Failure::server_error,
-				 "the response does not come from EC2; check cloud.aws.endpoint");
+				 "the response does not come from EC2; check cloud.aws.ec2_endpoint");
 	if (root->text_of("return") == "false")
 		return fail_call(request, Ec2Failure::server_error, "EC2 did not execute the call");
 	return std::move(*root);

@@ -12,7 +12,7 @@ struct FakeEc2 {
 	ManualClock clock;
 	std::deque<api::OutboundResponse> answers; // Without one, the request times out.
 	std::vector<std::string> forms;            // of the requests so far
-	Client client{{"eu-west-1", "https://api.test", "http://metadata.test"},
+	Client client{{{"eu-west-1", "https://api.test"}, "http://metadata.test"},
 		      {clock, [] { return 0; }, {}, std::bind_front(&FakeEc2::fetch, this)}};
 
 	static api::OutboundResponse error(int status, std::string_view code)

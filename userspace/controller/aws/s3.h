@@ -7,9 +7,11 @@ namespace neuwerk::aws {
 
 struct S3Object {
 	std::string bucket, key;
+	std::string version = {}; // empty: the current one
 };
 
-// Parses s3://BUCKET/KEY. The key is literal, as for the AWS CLI. Fails with invalid_argument.
+// Parses s3://BUCKET/KEY[?versionId=VERSION]. The key and the version are literal, as for the AWS CLI. Fails
+// with invalid_argument.
 [[nodiscard]] Result<S3Object> parse_s3_url(std::string_view url);
 
 // Sets the URL of `request` and sends it. Fails for every status but 200 and 304.

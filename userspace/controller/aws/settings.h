@@ -9,12 +9,22 @@ struct ConfigSection;
 
 namespace neuwerk::aws {
 
-// The endpoints have no slash at the end.
-struct Settings {
-	std::string region = {};   // empty: that of the instance
-	std::string endpoint = {}; // of every service; empty: the service's own in the region
-	std::string metadata_endpoint = "http://169.254.169.254";
+enum class Service { ec2, s3 };
 
+// Where the calls of a service go. The endpoint has no slash at the end.
+struct Location {
+	std::string region = {};   // empty: that of the instance
+	std::string endpoint = {}; // empty: the service's own in the region
+
+	bool operator==(const Location &) const = default;
+};
+
+struct Settings {
+	Location common = {}; // fills what `ec2` and `s3` leave empty
+	std::string metadata_endpoint = "http://169.254.169.254";
+	Location ec2 = {}, s3 = {};
+
+	[[nodiscard]] Location of(Service service) const;
 	bool operator==(const Settings &) const = default;
 };
 

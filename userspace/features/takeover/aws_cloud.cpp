@@ -47,7 +47,7 @@ std::string printable_id(const std::string &id)
 
 aws::Settings in_own_region(aws::Settings settings)
 {
-	settings.region.clear();
+	settings.common.region = settings.ec2.region = "";
 	return settings;
 }
 
