@@ -90,13 +90,14 @@ Result<std::vector<VrrpInstance>> instances_of(const Config &config, const Facts
 	return all;
 }
 
+// keepalived 2.3 refuses a script whose path leads through a link, such as /bin.
 std::string global_block(const Config &config)
 {
 	return text(R"(global_defs {
     enable_script_security
     script_user nobody
     dynamic_interfaces
-    startup_script "/bin/mkdir -p -m 755 )",
+    startup_script "/usr/bin/mkdir -p -m 755 )",
 		    config.paths.run, R"(" root
     reload_time_file )",
 		    reload_path(config), R"(
