@@ -2,6 +2,7 @@
 #include "base/text.h"
 #include "denials/advice.h"
 #include "denials/summary.h"
+#include "policy/hosts/syntax/presets.h"
 #include "run_policy.h"
 #include "sandbox/confined_command.h"
 #include "sandbox/sandbox.h"
@@ -94,6 +95,8 @@ private:
 	{
 		for (const std::string &warning : options_.idle_options(policy_.names.hosts))
 			session_.warn(warning);
+		if (const std::string uploads = hosts::upload_notice(options_.preset_hosts); !uploads.empty())
+			session_.warn(uploads);
 		std::optional<CompanyProxy> proxy = CompanyProxy::find(session_);
 		policy_.has_parent_proxy = proxy.has_value();
 		for (const Destinations *all : {&options_.allowed, &options_.on_loopback})

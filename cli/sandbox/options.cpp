@@ -72,6 +72,9 @@ Result<RunOptions> RunOptions::parse(const Words &words)
 			return refused("--allow " + written, parsed.error().what);
 		for (const Destination &each : *parsed)
 			(is_on_loopback(each) ? options.on_loopback : options.allowed).insert(each);
+		if (written.starts_with('@'))
+			std::ranges::transform(*parsed, std::back_inserter(options.preset_hosts),
+					       &Destination::host);
 	}
 	for (const std::string &written : words.all("--secret"))
 		if (auto added = add_secret(written, options); !added)

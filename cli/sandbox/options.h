@@ -12,6 +12,7 @@ struct RunOptions {
 	Destinations on_loopback;                    // the rest of --allow
 	std::map<std::string, Destinations> secrets; // the servers of each variable
 	std::set<std::uint16_t> published_ports;
+	std::vector<std::string> preset_hosts; // of the presets in --allow
 
 	// Fails if an option is malformed, or contradicts another one.
 	[[nodiscard]] static Result<RunOptions> parse(const Words &words);

@@ -90,6 +90,20 @@ TEST_CASE("a change of a set names the entries, although no rule changes")
 	      "22.\n");
 }
 
+TEST_CASE("a change that opens a preset says which of its hosts accept uploads")
+{
+	const auto allowing = [](std::string_view entries) {
+		return office(text("{id: web, action: allow, match: {hosts: [a.test", entries,
+				   "], proto: tcp, dst_ports: [443]}}"));
+	};
+	CHECK(said(review_of(allowing(""), allowing(", '@npm', '@pypi', '@go'")))
+		      .ends_with("on TCP port 443. Data can also leave through uploads to "
+				 "storage.googleapis.com (@go), "
+				 "registry.npmjs.org and registry.yarnpkg.com (@npm).\n"));
+	CHECK(said(review_of(allowing(""), allowing(", '@pypi'"))).ends_with("on TCP port 443.\n"));
+	CHECK(said(review_of(allowing(", '@npm'"), allowing(""))).ends_with("on TCP port 443.\n"));
+}
+
 TEST_CASE("the packet order alone lets a group that allows everything resolve names")
 {
 	const std::string before = "default_policy: deny\nsource_groups: [{id: office, mode: enforce, "

@@ -55,10 +55,12 @@ TEST_CASE("errors and warnings about presets name the entry as it was written")
 		CHECK_MESSAGE(accepted.error().what.find(row.second) != std::string::npos,
 			      accepted.error().what);
 	}
-	const std::vector<Warning> warnings = accept_hosts("'@apt', '@go'").value().warnings;
+	const std::vector<Warning> warnings = accept_hosts("'@apt-2', '@go'").value().warnings;
 	REQUIRE(warnings.size() == 1);
 	CHECK(warnings[0].path == "source_groups[0].rules[0].match.hosts[1]");
 	CHECK(warnings[0].what.starts_with("@go includes storage.googleapis.com"));
+	CHECK(accept_hosts("'@apt'").value().warnings.at(0).what.starts_with(
+		"@apt-2 replaces @apt: it adds cdn-aws."));
 }
 
 } // namespace neuwerk::policy

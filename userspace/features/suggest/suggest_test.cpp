@@ -298,7 +298,7 @@ TEST_CASE("a preset is offered for its hosts, and replaces them on request")
 	const Outcome used(apps("audit"), findings, {.presets = Presets::used});
 	REQUIRE(used.proposal.rules.size() == 4);
 	CHECK(used.proposal.rules[0] ==
-	      R"({id: "apt-tcp-80-443", action: allow, match: {hosts: ["@apt"], proto: tcp, dst_ports: [80, 443]}})");
+	      R"({id: "apt-2-tcp-80-443", action: allow, match: {hosts: ["@apt-2"], proto: tcp, dst_ports: [80, 443]}})");
 	CHECK(used.mentions("@pypi stands for pypi.org, files.pythonhosted.org."));
 	CHECK(used.allows("files.pythonhosted.org", 443));
 	CHECK(used.allows("motd.ubuntu.com", 443));

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "path/packet.h"
 #include "policy/hosts/hosts.h"
+#include "policy/hosts/syntax/presets.h"
 
 #include <algorithm>
 
@@ -288,8 +289,10 @@ std::string sentence_of(const Change &change, const Comparison &comparison)
 			? ""
 			: ", if the name resolves to " +
 				  destination_words({traffic.resolved_to}, comparison, is_ipv4);
+	const std::string uploads =
+		traffic.effect == Effect::opens ? hosts::upload_notice(change.destinations.names) : "";
 	return text(subject, destination_words(change.destinations, comparison, is_ipv4), " on ",
-		    service_words(traffic), condition, '.');
+		    service_words(traffic), condition, uploads.empty() ? "." : ". ", uploads);
 }
 
 } // namespace neuwerk::access_review

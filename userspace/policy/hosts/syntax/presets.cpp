@@ -1,4 +1,4 @@
-// Defines the presets. Each host appears in one of the sources of its preset.
+// Defines the presets. Each host appears in one of the sources of its preset, unless its note says otherwise.
 #include "policy/hosts/syntax/presets.h"
 
 #include "base/spelling.h"
@@ -28,7 +28,32 @@ Preset apt_preset()
 			 "https://github.com/actions/runner-images/blob/"
 			 "08506aa1e6702538d536bd31ea46f47a2a9af076/images/ubuntu/scripts/build/"
 			 "configure-apt-sources.sh"},
-		.note = "Country mirrors, PPAs and the repositories of other vendors are left out."};
+		.note = "Country mirrors, PPAs and the repositories of other vendors are left out.",
+		.replaced_by = "apt-2"};
+}
+
+Preset apt_2_preset()
+{
+	std::vector<std::string_view> sources = apt_preset().sources;
+	sources.emplace_back("https://github.com/GoCarrot/debian-cloud-images/tree/"
+			     "3a9d3cd091a873a655ca2f26821eaf551c6ad919/config_space/sid/files/etc/cloud/"
+			     "cloud.cfg.d/01_debian_cloud.cfg");
+	sources.emplace_back(
+		"https://github.com/GoogleCloudPlatform/compute-image-tools/blob/"
+		"05c56471bea6b0fe3aa2b769b61f6ec5a79b796f/daisy_workflows/image_import/ubuntu/translate.py");
+	return {.name = "apt-2",
+		.description = "Debian and Ubuntu packages, also from the mirrors of their cloud images",
+		.hosts = {"deb.debian.org", "security.debian.org", "cdn-aws.deb.debian.org",
+			  "azure.deb.debian.cloud", "archive.ubuntu.com", "security.ubuntu.com",
+			  "ports.ubuntu.com", "azure.archive.ubuntu.com", "azure.ports.ubuntu.com",
+			  "*.ec2.archive.ubuntu.com", "*.ec2.ports.ubuntu.com", "*.gce.archive.ubuntu.com",
+			  "*.gce.ports.ubuntu.com", "*.clouds.archive.ubuntu.com",
+			  "*.clouds.ports.ubuntu.com"},
+		.ports = {80, 443},
+		.sources = std::move(sources),
+		.note = "Country mirrors, PPAs and the repositories of other vendors are left out. The "
+			"sources lack the mirrors for arm64 on Azure and Google Cloud, which are named like "
+			"the others."};
 }
 
 Preset cargo_preset()
@@ -55,7 +80,8 @@ Preset github_preset()
 			    "https://github.com/npm/hosted-git-info/blob/"
 			    "1529ce7192635299a8759f01350b21b3d7130d2f/lib/hosts.js"},
 		.note = "Anyone with an account can receive data on github.com and api.github.com. Git LFS, "
-			"GitHub Packages and the hosts of Actions runners are left out."};
+			"GitHub Packages and the hosts of Actions runners are left out.",
+		.upload_hosts = {"github.com", "api.github.com"}};
 }
 
 Preset go_preset()
@@ -70,7 +96,8 @@ Preset go_preset()
 		.note = "Anyone can receive data on storage.googleapis.com. It is included because the "
 			"mirror "
 			"redirects some module downloads to it.",
-		.shared_host = "storage.googleapis.com"};
+		.shared_host = "storage.googleapis.com",
+		.upload_hosts = {"storage.googleapis.com"}};
 }
 
 Preset maven_preset()
@@ -96,7 +123,8 @@ Preset npm_preset()
 			 "https://github.com/yarnpkg/yarn/blob/024491e516906ae9855e15b348682bef532c52a3/src/"
 			 "constants.js"},
 		.note = "Anyone with an account can receive data here, because the registry also accepts "
-			"uploads. Hosts that install scripts download from are left out."};
+			"uploads. Hosts that install scripts download from are left out.",
+		.upload_hosts = {"registry.npmjs.org", "registry.yarnpkg.com"}};
 }
 
 Preset pypi_preset()
@@ -115,8 +143,8 @@ Preset pypi_preset()
 
 std::span<const Preset> presets()
 {
-	static const Preset all[] = {apt_preset(),   cargo_preset(), github_preset(), go_preset(),
-				     maven_preset(), npm_preset(),   pypi_preset()};
+	static const Preset all[] = {apt_preset(), apt_2_preset(), cargo_preset(), github_preset(),
+				     go_preset(),  maven_preset(), npm_preset(),   pypi_preset()};
 	return all;
 }
 
@@ -139,6 +167,20 @@ const Preset *preset_with(std::string_view hostname)
 		if (preset.replaced_by.empty() && std::ranges::any_of(preset.hosts, covers_it))
 			return &preset;
 	return nullptr;
+}
+
+std::string upload_notice(std::span<const std::string> entries)
+{
+	std::string list;
+	for (const Preset &preset : presets()) {
+		std::string own;
+		for (const std::string_view host : preset.upload_hosts)
+			if (std::ranges::find(entries, host) != entries.end())
+				own += text(own.empty() ? "" : " and ", host);
+		if (!own.empty())
+			list += text(list.empty() ? "" : ", ", own, " (@", preset.name, ')');
+	}
+	return list.empty() ? "" : text("Data can also leave through uploads to ", list, '.');
 }
 
 bool looks_like_preset(std::string_view written)

@@ -23,6 +23,8 @@ struct Preset {
 	// A host of the preset that serves unrelated customers too, or empty. A connection to it is no reason
 	// to offer the preset.
 	std::string_view shared_host = {};
+	// The hosts of the preset on which anyone with an account can receive data.
+	std::vector<std::string_view> upload_hosts = {};
 	std::string_view replaced_by = {}; // the name of its newest successor, or empty
 };
 
@@ -32,6 +34,9 @@ struct Preset {
 [[nodiscard]] Result<const Preset *> find_preset(std::string_view name);
 // Returns the preset that covers a parsed hostname and is not replaced, or null.
 [[nodiscard]] const Preset *preset_with(std::string_view hostname);
+
+// Returns a sentence that names the upload hosts among `entries` with their presets, or nothing.
+[[nodiscard]] std::string upload_notice(std::span<const std::string> entries);
 
 // Returns whether an entry, as a person wrote it, starts with '@'.
 [[nodiscard]] bool looks_like_preset(std::string_view written);

@@ -32,6 +32,12 @@ TEST_CASE("a released preset keeps its hosts")
 		 {"deb.debian.org", "security.debian.org", "archive.ubuntu.com", "security.ubuntu.com",
 		  "ports.ubuntu.com", "azure.archive.ubuntu.com", "*.ec2.archive.ubuntu.com",
 		  "*.clouds.archive.ubuntu.com"}},
+		{"apt-2",
+		 {"deb.debian.org", "security.debian.org", "cdn-aws.deb.debian.org", "azure.deb.debian.cloud",
+		  "archive.ubuntu.com", "security.ubuntu.com", "ports.ubuntu.com", "azure.archive.ubuntu.com",
+		  "azure.ports.ubuntu.com", "*.ec2.archive.ubuntu.com", "*.ec2.ports.ubuntu.com",
+		  "*.gce.archive.ubuntu.com", "*.gce.ports.ubuntu.com", "*.clouds.archive.ubuntu.com",
+		  "*.clouds.ports.ubuntu.com"}},
 		{"cargo", {"index.crates.io", "static.crates.io"}},
 		{"github",
 		 {"github.com", "api.github.com", "codeload.github.com", "raw.githubusercontent.com",
@@ -65,6 +71,16 @@ TEST_CASE("each host is a valid entry of one owner, and belongs to one current p
 		CHECK(preset_with(other) == nullptr);
 }
 
+// The names are those that cloud-init writes into the images of Debian and Ubuntu.
+TEST_CASE("a mirror of a cloud image leads to the current preset for apt")
+{
+	for (const char *mirror : {"cdn-aws.deb.debian.org", "azure.deb.debian.cloud",
+				   "eu-west-1.ec2.ports.ubuntu.com", "us-central1.gce.archive.ubuntu.com",
+				   "us-central1-a.gce.clouds.archive.ubuntu.com", "deb.debian.org"})
+		CHECK_MESSAGE(preset_with(mirror) == find_preset("apt-2").value(), mirror);
+	CHECK(replacement_notice(*find_preset("apt").value()).find("drops") == std::string::npos);
+}
+
 TEST_CASE("the manual has the hosts, the note and the sources of each preset")
 {
 	std::ifstream file(NW_PRESETS_PAGE);
@@ -90,7 +106,7 @@ TEST_CASE("a mistyped preset is an error that lists the names")
 	CHECK(parse_preset(" @PyPI ").value()->name == "pypi");
 	for (const char *written : {"@", "@pip", "@@pypi", "@pypi.org", "@pypi, @npm"})
 		CHECK(parse_preset(written).error().what.find(
-			      "is not a preset: the presets are @apt, @cargo") != std::string::npos);
+			      "is not a preset: the presets are @apt, @apt-2, @cargo") != std::string::npos);
 }
 
 TEST_CASE("the notice of a replaced preset names the added and the dropped hosts")
