@@ -56,6 +56,10 @@ resource "aws_security_group" "node" {
       condition     = length(setintersection(data.aws_route_tables.of_nodes.ids, var.route_table_ids)) == 0
       error_message = "route_table_ids has the route table of a subnet of the nodes. The nodes would send their traffic to themselves."
     }
+    precondition {
+      condition     = data.aws_vpc.this.enable_dns_support || length(var.resolvers) > 0
+      error_message = "The VPC has no resolver of its own: turn on its DNS support, or set resolvers."
+    }
   }
 }
 

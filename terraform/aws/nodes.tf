@@ -20,6 +20,10 @@ data "aws_ami" "node" {
   }
 
   lifecycle {
+    precondition {
+      condition     = var.ami_id != null || startswith(data.aws_vpc.this.arn, "arn:aws:")
+      error_message = "Debian's images have another owner in this partition: set ami_id."
+    }
     postcondition {
       condition     = self.architecture == var.architecture
       error_message = "The image ${self.id} is for ${self.architecture}, but the architecture is ${var.architecture}."
@@ -65,6 +69,13 @@ resource "aws_launch_template" "node" {
     delete_on_termination       = var.scaling != null
     security_groups             = var.scaling == null ? null : [aws_security_group.node.id]
     associate_public_ip_address = var.scaling == null ? null : true
+  }
+
+  lifecycle {
+    precondition {
+      condition     = length(setintersection(local.resolvers, aws_network_interface.node[*].private_ip)) == 0
+      error_message = "resolvers has the address of a node. A node needs DNS while no node works."
+    }
   }
 }
 

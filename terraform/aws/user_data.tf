@@ -10,32 +10,39 @@ locals {
     [{ proto = "icmp", sources = [data.aws_vpc.this.cidr_block] }],
     length(var.admin_cidrs) == 0 ? [] : [{ proto = "tcp", port = 22, sources = var.admin_cidrs }],
   )
-  endpoints = merge({ metadata_endpoint = var.metadata_endpoint }, var.api_endpoint == null ? {} : { endpoint = var.api_endpoint })
+  # The inputs decide who reaches a node. The image's sshd must not keep a node without admin_cidrs from starting.
+  host_access = { host_services = local.host_services, allow_lockout = true }
+
+  s3_endpoint = var.s3_endpoint != null ? var.s3_endpoint : var.api_endpoint
+  endpoints = { for key, url in {
+    metadata_endpoint = var.metadata_endpoint
+    s3_endpoint       = local.s3_endpoint
+    ec2_endpoint      = var.ec2_endpoint != null ? var.ec2_endpoint : var.api_endpoint
+  } : key => url if url != null }
+
+  # The DHCP options of the VPC may name the nodes themselves, so the nodes ignore them.
+  resolvers = coalescelist(var.resolvers, [cidrhost(data.aws_vpc.this.cidr_block, 2)])
 
   common_config = {
     version = 1
     policy  = { url = "s3://${aws_s3_bucket.this.id}/${local.policy_key}", internal_cidr = var.client_cidrs }
-    dns     = { upstreams = [cidrhost(data.aws_vpc.this.cidr_block, 2)] } # the resolver of the VPC
+    dns     = { upstreams = local.resolvers }
   }
 
   pair_configs = [for index in range(2 * local.pair_count) : {
     server = { name = "${var.name}-${index + 1}" }
     pair   = { node = index + 1, peer = aws_network_interface.node[1 - index].private_ip }
     cloud  = { aws = merge(local.endpoints, { route_tables = var.route_table_ids, elastic_address = local.shared_address_id }) }
-    dataplane = {
-      ports         = [{ interface = local.interface, side = "both", mode = "auto" }]
-      snat          = local.snat_addresses[index]
-      nat           = { ports = "${local.nat_ports.first}-${local.nat_ports.last}" }
-      host_services = local.host_services
-    }
+    dataplane = merge(local.host_access, {
+      ports = [{ interface = local.interface, side = "both", mode = "auto" }]
+      snat  = local.snat_addresses[index]
+      nat   = { ports = "${local.nat_ports.first}-${local.nat_ports.last}" }
+    })
   }]
 
   balancer_configs = [for index in range(local.group_count * local.balancer_count) : {
-    cloud = { aws = local.endpoints }
-    dataplane = {
-      ports         = [{ interface = local.interface, side = "outside", mode = "auto" }]
-      host_services = local.host_services
-    }
+    cloud     = { aws = local.endpoints }
+    dataplane = merge(local.host_access, { ports = [{ interface = local.interface, side = "outside", mode = "auto" }] })
     balancer = {
       probe_port    = local.probe_port
       probe_sources = local.subnet_cidrs
@@ -49,9 +56,10 @@ locals {
   ]
 
   boot_environments = [for index in range(local.group_count) : {
-    BUCKET_URL   = var.api_endpoint == null ? "https://${aws_s3_bucket.this.bucket_regional_domain_name}" : "${trimsuffix(var.api_endpoint, "/")}/${aws_s3_bucket.this.id}"
+    BUCKET_URL   = local.s3_endpoint == null ? "https://${aws_s3_bucket.this.bucket_regional_domain_name}" : "${trimsuffix(local.s3_endpoint, "/")}/${aws_s3_bucket.this.id}"
     METADATA_URL = trimsuffix(var.metadata_endpoint, "/")
     OBJECTS      = join(" ", local.boot_keys)
+    RESOLVERS    = join(" ", local.resolvers)
     SNAT_ADDRESS = local.is_pair ? local.snat_addresses[index] : ""
   }]
 

@@ -183,6 +183,18 @@ variable "ssh_key_name" {
   default     = null
 }
 
+variable "resolvers" {
+  description = "The DNS servers that the nodes and their DNS proxies ask. The default is the resolver of the VPC."
+  type        = list(string)
+  default     = []
+  nullable    = false
+
+  validation {
+    condition     = length(var.resolvers) <= 3 && alltrue([for address in var.resolvers : can(cidrnetmask("${address}/32"))])
+    error_message = "List up to 3 IPv4 addresses."
+  }
+}
+
 variable "settings" {
   description = "Further sections of config.yaml. A key of a section replaces the module's key. They become user data, so put no secret here."
   type        = any
@@ -197,6 +209,18 @@ variable "settings" {
 
 variable "api_endpoint" {
   description = "The URL to which the nodes send all calls of EC2 and S3, instead of the region's endpoints."
+  type        = string
+  default     = null
+}
+
+variable "s3_endpoint" {
+  description = "The URL to which the nodes send the calls of S3. It takes precedence over api_endpoint."
+  type        = string
+  default     = null
+}
+
+variable "ec2_endpoint" {
+  description = "The URL to which the nodes send the calls of EC2. It takes precedence over api_endpoint."
   type        = string
   default     = null
 }

@@ -2,6 +2,7 @@
 import json
 import re
 import shlex
+import socket
 import unittest
 from pathlib import Path
 from typing import Any
@@ -53,10 +54,12 @@ class Forms(ModuleTest):
         nat_gateway = ec2.call("CreateNatGateway", SubnetId=ec2.subnets[NODE_SUBNETS[0]], AllocationId=ec2.allocate("203.0.113.99"))
         ec2.call("CreateRoute", RouteTableId=cls.old_table, DestinationCidrBlock=EVERYWHERE, NatGatewayId=text_of(nat_gateway, "natGatewayId"))
         tofu.blocks = {"import": [{"to": "module.pair.aws_route.pair[1]", "id": f"{cls.old_table}_{EVERYWHERE}"}]}
-        tofu.add("pair", package_directory=cls.packages, route_table_ids=[ec2.table, cls.old_table], admin_cidrs=["192.0.2.0/24"], **NODE_INPUTS)
+        tofu.add("pair", package_directory=cls.packages, route_table_ids=[ec2.table, cls.old_table], **NODE_INPUTS)
         tofu.add("balancer", form="balancer", architecture="arm64", package_directory=cls.packages, route_table_ids=cls.balancer_tables,
                  elastic_address_ids=[ec2.allocate(address) for address in GIVEN_ADDRESSES], **NODE_INPUTS)
         tofu.add("scaling", form="balancer", ami_id="ami-00000001", scaling={"max_node_count": 4}, route_table_ids=[ec2.create_table()], **NODE_INPUTS)
+        tofu.add("private", package_directory=cls.packages, route_table_ids=[ec2.create_table()], admin_cidrs=["192.0.2.0/24"], resolvers=["10.0.0.53"],
+                 s3_endpoint="https://s3.test", ec2_endpoint="https://ec2.test", **NODE_INPUTS)
         tofu.init()
         tofu.apply()
 
@@ -69,6 +72,7 @@ class Forms(ModuleTest):
         (gateway.directory / "download").write_text(files[f"{BOOT}/download"])
         done = gateway.gate.run("env", *shlex.split(files[f"{BOOT}/environment"]), "bash", "download", cwd=gateway.directory)
         self.assertEqual(done.returncode, 0, done.stderr)
+        self.enterContext(gateway.gate.socket(socket.SOCK_STREAM, ("0.0.0.0", 22))).listen()  # Every image runs sshd.
         return instance
 
     def start_pair_node(self, gateway: Gateway) -> None:
@@ -149,6 +153,14 @@ class Forms(ModuleTest):
             self.assertNotRegex("".join(user_data.split()), f"{key}|[0-9a-f]{{32}}|PRIVATEKEY|A[SK]IA")
             self.assertNotIn("source_groups", user_data)
 
+    def test_the_nodes_get_their_resolvers_and_the_endpoint_of_each_service(self) -> None:
+        for module, resolver, s3, ec2 in (("pair", "10.0.0.2", API, API), ("private", "10.0.0.53", "https://s3.test", "https://ec2.test")):
+            files = files_of(self.tofu.user_data(module)[0])
+            config, environment = yaml.safe_load(files[CONFIG]), dict(word.split("=", 1) for word in shlex.split(files[f"{BOOT}/environment"]))
+            self.assertEqual((config["dns"]["upstreams"], environment["RESOLVERS"]), ([resolver], resolver))
+            self.assertEqual((config["cloud"]["aws"]["s3_endpoint"], config["cloud"]["aws"]["ec2_endpoint"]), (s3, ec2))
+            self.assertTrue(environment["BUCKET_URL"].startswith(s3 + "/"))
+
     def test_groups_keep_their_cards_and_never_refresh_their_instances(self) -> None:
         for module in ("pair", "balancer"):
             cards = [each["network_interfaces"][0] for each in self.tofu.resources(module, "aws_launch_template.node")]
@@ -160,7 +172,7 @@ class Forms(ModuleTest):
         self.assertEqual([(group["min_size"], group["max_size"]) for group in self.tofu.resources("scaling", "aws_autoscaling_group.node")], [(2, 4)])
 
     def test_the_outputs_name_the_public_addresses_and_the_way_to_the_console(self) -> None:
-        pair, balancer, scaling = (self.tofu.outputs(module) for module in ("pair", "balancer", "scaling"))
+        pair, balancer, scaling = (self.tofu.outputs(module) for module in ("private", "balancer", "scaling"))
         self.assertEqual((balancer["public_addresses"], scaling["public_addresses"]), (GIVEN_ADDRESSES, []))
         for command, node in zip(pair["console"], pair["nodes"].values(), strict=True):
             self.assertIn(f"-L 8443:127.0.0.1:8443 admin@{node['public_address']} ", command)
