@@ -41,7 +41,7 @@ def read_module(layer: Layer, name: str, clauses: str) -> Module:
         if words[0] == "uses":
             module.uses |= {str(Path(layer.name, other)) for other in words[1:]}
         elif words[:2] == ["public", "to"] and words[3:]:
-            module.public_to[words[2]] = set(words[3:])
+            module.public_to.setdefault(words[2], set()).update(words[3:])
         elif words[0] == "public":
             module.public |= set(words[1:])
         else:
