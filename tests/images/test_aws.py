@@ -23,7 +23,7 @@ from lab.policy_server import Reply, Request, serve
 from lab.tofu import Tofu, needs_tofu
 from lab.vpc import NETWORK, RESOLVER, Vpc, router_of
 
-INTERFACE, TAP, MAC = "ens5", "to-guest", qemu.mac_of(1, 0)
+INTERFACE, TAP, MAC, API_NAME = "ens5", "to-guest", qemu.mac_of(1, 0), "api.cloud.test"
 
 
 def answer_with_file(folder: Path, request: Request) -> Reply:
@@ -42,9 +42,12 @@ class UserData(unittest.TestCase):
         cls.vpc = cls.enterClassContext(Vpc("guest", mtu=1500))
         cls.ec2 = cls.vpc.enter_context(Ec2(cls.vpc))
         cls.tofu = Tofu(cls.ec2, cls.folder / "tofu")
-        inputs = {"package_directory": str(built.packages()), "admin_cidrs": [NETWORK], "api_endpoint": f"https://{RESOLVER}:{API_PORT}",
+        inputs = {"package_directory": str(built.packages()), "api_endpoint": f"https://{API_NAME}:{API_PORT}",
                   "metadata_endpoint": f"http://{RESOLVER}:{METADATA_PORT}"}
+        cls.vpc.resolver.add(API_NAME, RESOLVER)
         cls.tofu.add("pair", **inputs)
+        cls.tofu.add("with-ssh", admin_cidrs=[NETWORK], **inputs, route_table_ids=[cls.ec2.create_table()])
+        cls.tofu.add("refused", settings={"log": {"level": "loud"}}, **inputs, route_table_ids=[cls.ec2.create_table()])
         cls.tofu.add("balancer", form="balancer", route_table_ids=[cls.ec2.create_table()], **inputs)
         cls.tofu.init()
         cls.tofu.apply()
@@ -52,16 +55,17 @@ class UserData(unittest.TestCase):
     def serve_cloud(self, address: str) -> str:
         """Returns vendor data with what Debian's image has without it: a trusted CA and a package mirror."""
         instance, authority, stack = self.ec2.register(SimpleNamespace(address=address, mac=MAC)), Identity(self.folder), self.enterContext(contextlib.ExitStack())
-        serve(stack, self.vpc.router, partial(self.ec2.answer_call, instance), authority.issue(RESOLVER), RESOLVER, API_PORT)
+        serve(stack, self.vpc.router, partial(self.ec2.answer_call, instance), authority.issue(API_NAME), RESOLVER, API_PORT)
         serve(stack, self.vpc.router, partial(self.ec2.answer_metadata, instance), None, RESOLVER, METADATA_PORT)
         mirror = serve(stack, self.vpc.router, partial(answer_with_file, self.folder / "repository"), None, RESOLVER)
         return "#cloud-config\n" + json.dumps({"bootcmd": [
             f"echo '{authority.certificate.read_text()}' | tee /usr/local/share/ca-certificates/test.crt >>/etc/ssl/certs/ca-certificates.crt",
             f"echo 'deb [trusted=yes] {mirror} ./' >/etc/apt/sources.list"]})
 
-    def boot(self, module: str, index: int) -> ImageVm:
-        """The first download fails, as with an IAM role that is too new."""
+    def boot(self, module: str, index: int, outcome: str = "Neuwerk is ready") -> ImageVm:
+        """DHCP names the node as its own resolver. The first download fails, as with an IAM role that is too new."""
         address = self.tofu.adopt(module)[index]["private_address"]
+        self.ec2.table = self.tofu.modules[module]["route_table_ids"][0]  # The clients follow this module's routes.
         # This is the network configuration that cloud-init derives from EC2's metadata.
         card: dict[str, Any] = {"match": {"macaddress": MAC}, "set-name": INTERFACE, "dhcp4": True}
         if secondaries := [f"{each}/24" for each, primary in self.vpc.secondaries.items() if primary == address]:
@@ -77,28 +81,40 @@ class UserData(unittest.TestCase):
         self.addCleanup(Process(self.vpc.router, [
             "dnsmasq", "--no-daemon", "--conf-file=", "--port=0", "--leasefile-ro", "--no-ping", f"--interface={TAP}",
             f"--dhcp-range={address},static,255.255.255.0", f"--dhcp-host={MAC},{address},2m", f"--dhcp-option=option:router,{router_of(address)}",
-            f"--dhcp-option=option:dns-server,{RESOLVER}"], self.folder / "dhcp.log").kill)
-        vm.await_console(r"curl: .* 403")
+            f"--dhcp-option=option:dns-server,{address}"], self.folder / "dhcp.log").kill)
+        vm.await_console(r"curl: .* 403[\s\S]*it failed to download from the bucket, and tries again")
         self.ec2.faults.errors.clear()
-        measured(f"{module}: installed after {vm.await_console('Neuwerk is installed'):.0f} s")
+        measured(f"{module}: the installation ends after {vm.await_console('Neuwerk (is ready|is not ready|cannot be installed)'):.0f} s")
         self.assertGreater(self.ec2.count("GetObject", 403), 0)
-        vm.await_success("neuwerkctl ready")
-        vm.run("cloud-init status --wait")
+        self.assertIn(outcome, vm.qemu.console()[-8000:])
         return vm
 
-    def test_a_lone_node_of_a_pair_takes_the_route_and_forwards_also_after_a_reboot(self) -> None:
-        vm, public = self.boot("pair", 1), self.tofu.outputs("pair")["public_addresses"]
-        for is_rebooted in (False, True):
-            eventually(lambda: [self.vpc.visit(timeout_s=5)] == public, "servers see the shared address", PATIENCE_S)
-            with contextlib.closing(TcpServer(self.vpc.internet, DENIED, echo)), self.assertRaises(OSError):
-                self.vpc.client.connect((FAR, DENIED), timeout_s=2)
-            self.assertIn(f"src {vm.address} ", vm.run(f"ip route get {router_of(vm.address)}"))
-            if not is_rebooted:
-                self.assertIn("/login#link=", vm.run("neuwerkctl console"))
-                vm.attempt("systemctl reboot")
-                vm.hang_up()
-                vm.await_console(r"Restarting system[\s\S]*login:")
+    def check_forwarding(self, module: str) -> None:
+        public = self.tofu.outputs(module)["public_addresses"]
+        eventually(lambda: [self.vpc.visit(timeout_s=5)] == public, "servers see the shared address", PATIENCE_S)
+        with contextlib.closing(TcpServer(self.vpc.internet, DENIED, echo)), self.assertRaises(OSError):
+            self.vpc.client.connect((FAR, DENIED), timeout_s=2)
+
+    def test_a_lone_node_of_a_pair_takes_the_route_and_forwards(self) -> None:
+        vm = self.boot("pair", 1)
+        self.check_forwarding("pair")
+        with self.assertRaises(TimeoutError):
+            self.vpc.router.connect((vm.address, 22), timeout_s=2)
+
+    def test_an_administrator_logs_in_and_the_node_takes_the_route_again_after_a_reboot(self) -> None:
+        vm = self.boot("with-ssh", 1)
+        vm.run("cloud-init status --wait")
+        self.assertIn("/login#link=", vm.run("neuwerkctl console"))
+        vm.attempt("systemctl reboot")
+        vm.hang_up()
+        vm.await_console(r"Restarting system[\s\S]*login:")
+        self.check_forwarding("with-ssh")
+        self.assertIn(f"src {vm.address} ", vm.run(f"ip route get {router_of(vm.address)}"))
         self.assertEqual(vm.qemu.console().count("Neuwerk is installed"), 1)
+
+    def test_a_refused_configuration_stops_the_installation_with_its_cause(self) -> None:
+        vm = self.boot("refused", 0, "Neuwerk cannot be installed: config.yaml is refused")
+        self.assertIn("log.level", vm.qemu.console())
 
     def test_a_node_behind_the_balancer_passes_its_health_check(self) -> None:
         vm = self.boot("balancer", 0)
