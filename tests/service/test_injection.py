@@ -20,14 +20,15 @@ NODE_SERVER = """const fs = require('fs'), http2 = require('http2'), [cert, key,
 const seen = (request) => JSON.stringify([request.httpVersion, request.headers.authorization, request.headers[http2.sensitiveHeaders] ?? []]);
 http2.createSecureServer({cert: fs.readFileSync(cert), key: fs.readFileSync(key), allowHTTP1: true}, (request, response) => {
   if (request.url === '/away') response.writeHead(307, {location: `https://${other}:${port}/`});
-  response.end(seen(request));
+  if (request.url.includes('?')) request.resume().on('end', () => response.end(`${request.httpVersion} ${request.url}`));
+  else response.end(seen(request));
 }).on('upgrade', (request, socket) => socket.end(
   `HTTP/1.1 101 Switching Protocols\\r\\nUpgrade: websocket\\r\\nConnection: Upgrade\\r\\n\\r\\n${seen(request)}`)).listen(port, '::')"""
 
 
 class InjectionTest(ServiceTest):
     name = "injection"
-    proxy = {"port": 3128, "deny_response": "forbidden", "log_queries": True}
+    proxy = {"port": 3128, "deny_response": "forbidden", "log_queries": True, "secret_parameters": ["api=key"]}
 
     def setUp(self):
         super().setUp()
@@ -81,6 +82,15 @@ class Injection(InjectionTest):
         answer = connection.makefile().read()
         self.assertIn(" 101 ", answer)
         self.assertIn(INJECTED, answer)
+
+    def test_a_listed_query_parameter_is_filled_and_another_place_is_logged(self):
+        self.start_server(NODE_PORT, "node", "-e", NODE_SERVER, self.leaf.path, self.leaf.key, NODE_PORT, OTHER_NAME)
+        self.inject(intercept("node", ports=[NODE_PORT]))
+        for version, option in (("2.0", "--http2"), ("1.1", "--http1.1")):
+            done = self.curl(f"https://{NAME}:{NODE_PORT}/?key={PLACEHOLDER}&q={PLACEHOLDER}", option, *(["-d", PLACEHOLDER] if version == "2.0" else []))
+            self.assertEqual(done.stdout, f"{version} /?key={VALUE}&q={PLACEHOLDER}")
+        for place in ("query name=q", "body name="):
+            self.assertEqual(self.appliance.log().count(f"unreplaced_placeholder rule=api host={NAME} place={place}\n"), 1)
 
     def test_the_explicit_port_injects_only_for_the_name_that_the_server_has_proved(self):
         self.inject(WEB)

@@ -21,21 +21,6 @@ constexpr std::size_t placeholder_min_bytes = 8, placeholder_limit_bytes = 256;
 constexpr std::size_t injection_header_limit_count = 32;
 constexpr std::size_t injection_review_limit_count = 1'000'000; // comparisons; the warnings end there
 
-// Servers echo many other headers, so a client must not choose the header. Stored policies depend on this
-// list.
-constexpr std::string_view credential_headers[] = {"authorization", "api-key",        "x-api-key",
-						   "x-auth-token",  "x-goog-api-key", "private-token"};
-// These frame or route a request.
-constexpr std::string_view framing_headers[] = {
-	"host",   "content-length", "transfer-encoding", "connection",          "upgrade",         "te",
-	"expect", "trailer",        "keep-alive",        "proxy-authorization", "proxy-connection"};
-
-bool is_plain_word(std::string_view word)
-{
-	return !word.empty() &&
-	       lower(word).find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789._-") == std::string::npos;
-}
-
 bool is_wildcard_entry(std::string_view entry)
 {
 	return hosts::domain_of(entry) != entry;

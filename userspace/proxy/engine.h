@@ -53,6 +53,8 @@ struct Settings {
 	std::vector<HostCa> host_cas = {};
 	std::optional<Parent> parent = {};
 	bool logs_requests = false, logs_queries = false;
+	std::vector<std::string> secret_parameters =
+		{};                     // SECRET=PARAMETER: the secret may fill it in a query
 	bool answers_forbidden = false; // A denied request gets a 403 instead of a reset.
 	std::string egress_device = {}; // of upstream sockets whose Egress names none; empty: any
 	std::optional<Address> source_ipv4 = {}, source_ipv6 = {};

@@ -1,7 +1,8 @@
-// Finds placeholders in header values, and in the user and password of Basic credentials (RFC 7617).
+// Finds placeholders in header values, in Basic credentials (RFC 7617) and in query parameters.
 #include "proxy/injection.h"
 
 #include "base/crypto/crypto.h"
+#include "base/percent_encoding.h"
 #include "base/spelling.h"
 #include "base/text.h"
 #include "policy/injection.h"
@@ -13,19 +14,6 @@ namespace neuwerk::proxy {
 namespace {
 
 constexpr std::string_view basic_scheme = "basic ";
-
-// Some clients omit the padding.
-std::optional<std::string> basic_credentials(std::string_view value)
-{
-	constexpr std::size_t base64_group_bytes = 4;
-	if (!equal_ignoring_case(value.substr(0, basic_scheme.size()), basic_scheme))
-		return std::nullopt;
-	std::string encoded(trimmed(value.substr(basic_scheme.size())));
-	while (encoded.size() % base64_group_bytes != 0)
-		encoded += '=';
-	auto decoded = crypto::from_base64(encoded);
-	return decoded ? std::optional(std::move(*decoded)) : std::nullopt;
-}
 
 class Injector {
 public:
@@ -46,6 +34,28 @@ public:
 				return text(header.value.substr(0, basic_scheme.size()),
 					    crypto::to_base64(*filled));
 		return with_secrets(header.value);
+	}
+
+	// Returns nullopt if no parameter has a placeholder whose secret may go there.
+	std::optional<std::string> new_target(std::string_view target)
+	{
+		std::string out;
+		std::size_t copied = 0;
+		for (const auto &[name, value] : query_of(target)) {
+			rules_.clear();
+			for (const model::InjectionRule *rule : injection_.rules)
+				if (std::ranges::count(injection_.parameters,
+						       text(rule->secret, '=', name)) != 0)
+					rules_.push_back(rule);
+			if (const auto filled = with_secrets(value, true)) {
+				const auto at = static_cast<std::size_t>(value.begin() - target.begin());
+				out.append(target.substr(copied, at - copied)).append(*filled);
+				copied = at + value.size();
+			}
+		}
+		if (copied == 0)
+			return std::nullopt;
+		return out.append(target.substr(copied));
 	}
 
 	std::optional<Refusal> refusal;
@@ -70,14 +80,16 @@ private:
 	}
 
 	// An inserted value is not searched again.
-	std::optional<std::string> with_secrets(std::string_view rest)
+	std::optional<std::string> with_secrets(std::string_view rest, bool is_in_url = false)
 	{
 		Found found = first_in(rest);
 		if (!found.rule)
 			return std::nullopt;
 		std::string out;
 		for (; found.rule && !refusal; found = first_in(rest)) {
-			out.append(rest.substr(0, found.at)).append(secret_of(*found.rule));
+			const std::string_view secret = secret_of(*found.rule);
+			out.append(rest.substr(0, found.at))
+				.append(is_in_url ? percent_encoded(secret) : std::string(secret));
 			rest.remove_prefix(found.at + found.rule->placeholder.size());
 		}
 		return out.append(rest);
@@ -105,14 +117,43 @@ private:
 	}
 
 	const Injection &injection_;
-	std::vector<const model::InjectionRule *> rules_; // of the current header
+	std::vector<const model::InjectionRule *> rules_; // of the current header or parameter
 	std::size_t placeholder_count_ = 0;
 };
 
 } // namespace
 
+// Some clients omit the padding.
+std::optional<std::string> basic_credentials(std::string_view value)
+{
+	constexpr std::size_t base64_group_bytes = 4;
+	if (!equal_ignoring_case(value.substr(0, basic_scheme.size()), basic_scheme))
+		return std::nullopt;
+	std::string encoded(trimmed(value.substr(basic_scheme.size())));
+	while (encoded.size() % base64_group_bytes != 0)
+		encoded += '=';
+	auto decoded = crypto::from_base64(encoded);
+	return decoded ? std::optional(std::move(*decoded)) : std::nullopt;
+}
+
+std::vector<QueryParameter> query_of(std::string_view target)
+{
+	std::vector<QueryParameter> parameters;
+	for (std::size_t at = target.find('?'); at != std::string_view::npos;) {
+		const std::size_t begin = at + 1;
+		at = target.find('&', begin);
+		const std::string_view whole = target.substr(begin, at - begin);
+		const std::size_t equals = whole.find('=');
+		parameters.push_back(
+			equals == std::string_view::npos
+				? QueryParameter{"", whole}
+				: QueryParameter{whole.substr(0, equals), whole.substr(equals + 1)});
+	}
+	return parameters;
+}
+
 tl::expected<std::vector<Replacement>, Refusal> inject(const Injection &injection,
-						       inspection::Headers headers)
+						       inspection::Headers headers, std::string_view target)
 {
 	Injector injector(injection);
 	std::vector<Replacement> replacements;
@@ -124,6 +165,11 @@ tl::expected<std::vector<Replacement>, Refusal> inject(const Injection &injectio
 			replacements.push_back(
 				{std::string(header.name), std::string(header.value), std::move(*value)});
 	}
+	auto filled = injection.parameters.empty() ? std::nullopt : injector.new_target(target);
+	if (injector.refusal)
+		return tl::unexpected(std::move(*injector.refusal));
+	if (filled)
+		replacements.push_back({std::string(target_field), std::string(target), std::move(*filled)});
 	return replacements;
 }
 

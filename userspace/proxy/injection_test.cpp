@@ -1,7 +1,8 @@
-// Tests the replacement of placeholders in headers.
+// Tests the replacement of placeholders in headers and queries, and the search for the others.
 #include "proxy/injection.h"
 
 #include "base/crypto/crypto.h"
+#include "proxy/unreplaced.h"
 
 #include <doctest/doctest.h>
 
@@ -17,12 +18,23 @@ struct InjectionFixture {
 	{
 		const model::InjectionRule *const rules[] = {&first, &longer};
 		const inspection::Header header{name, value};
-		const auto made = inject({rules, secrets, "api.example", is_verified}, {&header, 1});
+		const auto made = inject({rules, secrets, "api.example", is_verified}, {&header, 1}, "/");
 		if (!made) {
 			CHECK(made.error().body().find("ONE") == std::string::npos);
 			return std::string(inspection::row_of(made.error().reason).name);
 		}
 		return made->empty() ? value : made->front().to;
+	}
+
+	[[nodiscard]] std::string sent_target(const std::string &target) const
+	{
+		const model::InjectionRule *const rules[] = {&first, &longer};
+		const std::string parameters[] = {"two=key"};
+		const auto made =
+			inject({rules, secrets, "api.example", is_verified, parameters}, {}, target);
+		if (!made)
+			return std::string(inspection::row_of(made.error().reason).name);
+		return made->empty() ? target : made->front().to;
 	}
 
 	model::InjectionRule first{"a", "one", "stand-in", {}, {}, {"authorization"}},
@@ -94,4 +106,40 @@ TEST_CASE_FIXTURE(InjectionFixture, "placeholders cannot inflate a request")
 		value += "stand-in";
 	CHECK(sent(value).ends_with("ONEONE"));
 	CHECK(sent(value + "stand-in") == "bad_request");
+}
+
+// docker/sbx-releases#267
+TEST_CASE_FIXTURE(InjectionFixture, "a secret fills only its own query parameter, and is encoded there")
+{
+	CHECK(sent_target("/a?q=stand-in-2&key=stand-in-2&z&key=x.stand-in-2") ==
+	      "/a?q=stand-in-2&key=stand-in%21&z&key=x.stand-in%21");
+	for (const char *other :
+	     {"/key=stand-in-2", "/?key=stand-in", "/?Key=stand-in-2", "/?stand-in-2", "/?", "*"})
+		CHECK(sent_target(other) == other);
+	is_verified = false;
+	CHECK(sent_target("/?key=stand-in-2") == "no_secret");
+}
+
+TEST_CASE("the places of a placeholder are those that the server gets")
+{
+	Head request{.method = "GET", .target = "/stand-in?a=1&key=stand-in"};
+	request.fields.add("Authorization", "stand-in");
+	request.fields.add("X-Login", basic("git:stand-in"));
+	const Admission admission{.replacements = {{"Authorization", "stand-in", "ONE"}}};
+	CHECK(places_of("stand-in", request, admission) ==
+	      std::vector<Place>{{"header", "x-login"}, {"path"}, {"query", "key"}});
+}
+
+TEST_CASE("a placeholder in a body is found once, however the body is cut")
+{
+	const std::string_view body = "stand-stand-in&again=stand-in";
+	for (std::size_t size = 1; size <= body.size(); size++) {
+		BodySearch search("stand-in"), other("stand-in-2");
+		int count = 0;
+		for (std::size_t at = 0; at < body.size(); at += size) {
+			count += search.finds(body.substr(at, size)) ? 1 : 0;
+			CHECK(!other.finds(body.substr(at, size)));
+		}
+		CHECK(count == 1);
+	}
 }

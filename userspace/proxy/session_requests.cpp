@@ -64,22 +64,28 @@ Admission Session::admit(Exchange &exchange)
 // The name that the server has proved must be the Host. In a tunnel, the client chooses the two separately.
 void Session::inject_secrets(Exchange &exchange, Admission &admission)
 {
-	const TlsStream *tls = server_.tls();
-	if (!tls || !exchange.selected)
+	exchange.on_request_body = nullptr;
+	if (!exchange.selected)
 		return;
 	const std::string &host = exchange.resource.authority.host;
-	const inspection::Headers headers = exchange.request.fields.regular();
-	const auto rules = exchange.selected->selection.injections(
-		{exchange.request.method, host, exchange.resource.target, headers});
-	if (rules.empty())
+	const inspection::Request request{exchange.request.method, host, exchange.resource.target,
+					  exchange.request.fields.regular()};
+	const inspection::Selection &selection = exchange.selected->selection;
+	const auto of_host = selection.injections_of_host(request);
+	if (of_host.empty())
 		return;
+	const TlsStream *tls = server_.tls();
+	const auto rules = tls ? selection.injections(request) : decltype(of_host)();
 	const auto secrets = worker_.shared.secrets();
-	auto made =
-		inject({rules, *secrets, host, tls->is_established() && tls->verified_name == host}, headers);
-	if (made)
-		admission.replacements = std::move(*made);
-	else
+	auto made = inject({rules, *secrets, host, tls && tls->is_established() && tls->verified_name == host,
+			    configuration_->settings().secret_parameters},
+			   request.headers, exchange.request.target);
+	if (!made) {
 		admission.refusal = refuse(made.error().reason, made.error().detail, &exchange);
+		return;
+	}
+	admission.replacements = std::move(*made);
+	worker_.shared.unreplaced.watch(of_host, exchange, admission, tls != nullptr, !rules.empty());
 }
 
 // The records of the requests in a tunnel replace that of the tunnel.

@@ -7,6 +7,7 @@
 #include "proxy/loop.h"
 #include "proxy/probes.h"
 #include "proxy/trusting_clients.h"
+#include "proxy/unreplaced.h"
 
 #include <atomic>
 #include <deque>
@@ -39,6 +40,7 @@ public:
 			  logs_queries = false; // These settings reach open connections too.
 	Probes probes;
 	TrustingClients trusting_clients;
+	UnreplacedLog unreplaced;
 	Flows flows{dependencies};
 
 private:

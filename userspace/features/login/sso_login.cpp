@@ -40,7 +40,7 @@ std::string hint_cookie(const api::SsoProvider &provider, std::string_view id_to
 {
 	constexpr std::size_t id_token_limit_bytes = 2800;
 	const bool is_kept = !id_token.empty() && id_token.size() <= id_token_limit_bytes;
-	return text(hint_prefix, is_kept ? sso::percent_encoded(id_token) : "; Max-Age=0",
+	return text(hint_prefix, is_kept ? percent_encoded(id_token) : "; Max-Age=0",
 		    "; HttpOnly; Secure; SameSite=Strict; Path=", step_url("", provider, "logout"));
 }
 
@@ -226,9 +226,8 @@ SsoLogin::Reply SsoLogin::callback(Exchange &exchange)
 				 origin_of(call, provider), " with role ", user->role)));
 	api::Response response = redirect_to(login->next);
 	std::ranges::copy(session->headers, std::back_inserter(response.headers));
-	response.headers.emplace_back("set-cookie",
-				      text("neuwerk_name=", sso::percent_encoded(user->display_name),
-					   "; Secure; SameSite=Lax; Path=/"));
+	response.headers.emplace_back("set-cookie", text("neuwerk_name=", percent_encoded(user->display_name),
+							 "; Secure; SameSite=Lax; Path=/"));
 	if (provider.logs_out_at_provider)
 		response.headers.emplace_back("set-cookie", hint_cookie(provider, user->id_token));
 	return response;

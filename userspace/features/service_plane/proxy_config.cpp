@@ -3,6 +3,7 @@
 
 #include "abi/proxy.h"
 #include "base/text.h"
+#include "policy/injection.h"
 #include "policy/model/rule_traits.h"
 
 #include <netinet/in.h>
@@ -28,6 +29,15 @@ void read_http_ports(ConfigReader &section, ProxyConfig &out)
 	};
 	if (section.scalars("http_ports", NW_HTTP_PORT_LIMIT, read_port))
 		out.http_ports = std::move(ports);
+}
+
+Result<std::string> parse_secret_parameter(const std::string &written)
+{
+	const std::size_t equals = written.find('=');
+	if (equals == std::string::npos || !is_plain_name(written.substr(0, equals)) ||
+	    !policy::is_plain_word(written.substr(equals + 1)))
+		return refuse("must be the names of a secret and of a query parameter, as in maps-key=key");
+	return written;
 }
 
 // A one-arm port has no inside of its own, so only the internal networks are admitted there.
@@ -92,6 +102,7 @@ ConfigKeys proxy_keys(Config &config)
 		{"proxy.upstream_ca", setting::path(out.upstream_ca), "PEM file of CAs that servers may use besides the system's CAs. It may hold a missing intermediate. The file has at most 2 MiB."},
 	}, upstream_keys(out.upstream), {
 		{"proxy.log_queries", setting::flag(out.logs_queries), "The [access log](logs.md#requests) includes queries, which often contain tokens."},
+		{"proxy.secret_parameters", setting::list(out.secret_parameters, policy::injection_limit_count, "entries", parse_secret_parameter), "Each entry is `SECRET=PARAMETER`. The injection rules of that secret also replace their placeholder in that [query parameter](../policy/secrets.md#query-parameters)."},
 		{"proxy.threads", setting::number(out.threads, 1, proxy_thread_limit_count), "Threads that serve connections.", {.otherwise = "one per CPU"}},
 		{"proxy.binary", setting::path(out.binary), "Path of `neuwerk-proxy`.", {.otherwise = "next to neuwerkd"}},
 		{"tls_intercept", setting::mapping().checked_by([&config](ConfigReader &) { warn_if_insecure(config); }), ""},

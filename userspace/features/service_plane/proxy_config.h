@@ -12,6 +12,7 @@ struct ProxyConfig {
 	bool answers_forbidden = false;
 	bool verifies_upstream = true;
 	bool logs_queries = false;
+	std::vector<std::string> secret_parameters; // SECRET=PARAMETER
 	UpstreamConfig upstream;
 	std::string upstream_ca;   // a file; empty: only the system's CAs
 	std::uint32_t threads = 0; // 0: one per CPU

@@ -80,6 +80,8 @@ v1::ProxySettings proxy_settings_of(const Config &config, const Facts &facts)
 	settings.set_verifies_upstream(proxy.verifies_upstream);
 	settings.set_answers_forbidden(proxy.answers_forbidden);
 	settings.set_logs_queries(proxy.logs_queries);
+	for (const std::string &entry : proxy.secret_parameters)
+		settings.add_secret_parameters(entry);
 	settings.set_has_parent(!proxy.upstream.parent.address.host.empty());
 	for (const std::string &entry : proxy.upstream.parent.exceptions)
 		settings.add_parent_exceptions(entry);

@@ -141,6 +141,9 @@ public:
 	// Returns the injection rules for an allowed request, in document order. There are none without TLS,
 	// or for a request that asks the server to echo its headers. They live as long as this object.
 	[[nodiscard]] std::vector<const model::InjectionRule *> injections(const Request &request) const;
+	// Returns the rules for the request's host, also if they do not apply to this request.
+	[[nodiscard]] std::vector<const model::InjectionRule *>
+	injections_of_host(const Request &request) const;
 
 	[[nodiscard]] std::string name_of(const Verdict &verdict) const;
 	[[nodiscard]] const Connection &connection() const

@@ -419,17 +419,22 @@ Verdict Selection::best_case(const Server &server) const
 	return without_policy();
 }
 
-std::vector<const model::InjectionRule *> Selection::injections(const Request &request) const
+std::vector<const model::InjectionRule *> Selection::injections_of_host(const Request &request) const
 {
-	if (!rules_ || !rules_->has_injections() || connection_.protocol != Protocol::tls ||
-	    connection_.name.empty() || request.host != connection_.name)
+	if (!rules_ || !rules_->has_injections() || connection_.name.empty() ||
+	    request.host != connection_.name)
 		return {};
 	std::vector<nw_decision> intercepting;
 	for (const auto &[decision, rule] : candidates_)
 		if (rule && intercepts(*rule) && may_intercept(*rule, connection_))
 			intercepting.push_back(decision);
-	auto found = rules_->injections_for(connection_.name, intercepting);
-	if (!found.empty() && asks_for_echo(request))
+	return rules_->injections_for(connection_.name, intercepting);
+}
+
+std::vector<const model::InjectionRule *> Selection::injections(const Request &request) const
+{
+	auto found = injections_of_host(request);
+	if (!found.empty() && (connection_.protocol != Protocol::tls || asks_for_echo(request)))
 		found.clear();
 	return found;
 }

@@ -96,6 +96,8 @@ Settings updated(Settings settings, const v1::ProxySettings &wanted)
 	settings.inside_devices.assign(wanted.inside_devices().begin(), wanted.inside_devices().end());
 	settings.logs_requests = wanted.logs_requests();
 	settings.logs_queries = wanted.logs_queries();
+	settings.secret_parameters.assign(wanted.secret_parameters().begin(),
+					  wanted.secret_parameters().end());
 	settings.verifies_upstream = wanted.verifies_upstream();
 	settings.answers_forbidden = wanted.answers_forbidden();
 	settings.egress_device = wanted.egress_device();

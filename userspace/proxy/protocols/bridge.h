@@ -8,6 +8,7 @@
 #include "policy/inspection/reason.h"
 #include "proxy/protocols/message.h"
 
+#include <functional>
 #include <memory>
 
 namespace neuwerk::proxy {
@@ -77,6 +78,7 @@ struct Exchange {
 	// The RequestPolicy maintains these.
 	std::shared_ptr<Selected> selected;
 	bool needs_response = false;
+	std::function<void(std::string_view)> on_request_body; // gets each part; may be empty
 };
 
 struct Refusal {
@@ -97,6 +99,9 @@ struct ViaParent {
 struct Replacement {
 	std::string name, from, to;
 };
+
+// The name of a Replacement for the path and the query, also in HTTP/1.
+inline constexpr std::string_view target_field = ":path";
 
 struct Admission {
 	bool is_pending = false; // Ask again in the next Bridge::advance().

@@ -75,7 +75,10 @@ std::string serialized_for_server(const Head &request, const Admission &admissio
 {
 	if (admission.replacements.empty())
 		return serialized(request);
-	Head head{.method = request.method, .target = request.target, .minor_version = request.minor_version};
+	const std::string *target = admission.replacement_of({target_field, request.target});
+	Head head{.method = request.method,
+		  .target = target ? *target : request.target,
+		  .minor_version = request.minor_version};
 	for (const inspection::Header &field : request.fields.all()) {
 		const std::string *replacement = admission.replacement_of(field);
 		head.fields.add(field.name, replacement ? *replacement : field.value);
@@ -329,9 +332,12 @@ private:
 	bool read_body(Side from, std::string_view &input)
 	{
 		Http1Reader &reader = from == client_side ? requests_ : responses_;
-		const std::size_t before = input.size();
+		std::string_view consumed = input;
 		const ReadStep step = reader.read_body(input, transport_.output(opposite(from)));
-		exchange_.outcome.bytes_from[from] += before - input.size();
+		consumed.remove_suffix(input.size());
+		exchange_.outcome.bytes_from[from] += consumed.size();
+		if (from == client_side && exchange_.on_request_body)
+			exchange_.on_request_body(consumed);
 		if (step == ReadStep::failed)
 			refuse(from == client_side ? Reason::bad_request : Reason::bad_response,
 			       reader.problem());

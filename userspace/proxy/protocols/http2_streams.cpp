@@ -186,6 +186,8 @@ void Http2Bridge::write_data(Side to, Stream &stream, std::size_t count)
 	const Side from = opposite(to);
 	Half &source = stream.halves[from];
 	transport_.output(to).write(source.data.view().substr(0, count));
+	if (from == client_side && stream.exchange.on_request_body)
+		stream.exchange.on_request_body(source.data.view().substr(0, count));
 	source.data.consume(count);
 	source.has_drained = true;
 	if (stream.is_answered)

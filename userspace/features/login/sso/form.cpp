@@ -1,4 +1,4 @@
-// Escapes every byte except the unreserved characters of RFC 3986.
+// Joins encoded parameters, and splits lists.
 #include "features/login/sso/form.h"
 
 #include "base/spelling.h"
@@ -7,20 +7,6 @@
 #include <algorithm>
 
 namespace neuwerk::sso {
-
-std::string percent_encoded(std::string_view bytes)
-{
-	constexpr std::string_view digits = "0123456789ABCDEF";
-	std::string encoded;
-	for (const char character : bytes) {
-		const auto byte = static_cast<unsigned char>(character);
-		if (is_plain_name({&character, 1}) || character == '.' || character == '~')
-			encoded += character;
-		else
-			encoded += {'%', digits[byte / 16], digits[byte % 16]};
-	}
-	return encoded;
-}
 
 std::string form_encoded(const Form &form)
 {

@@ -1,6 +1,8 @@
 // Encodes query strings and form bodies.
 #pragma once
 
+#include "base/percent_encoding.h"
+
 #include <string>
 #include <string_view>
 #include <utility>
@@ -10,7 +12,6 @@ namespace neuwerk::sso {
 
 using Form = std::vector<std::pair<std::string_view, std::string>>;
 
-[[nodiscard]] std::string percent_encoded(std::string_view bytes);
 [[nodiscard]] std::string form_encoded(const Form &form);
 // Keeps the parameters that `url` already has.
 [[nodiscard]] std::string with_query(std::string_view url, const Form &form);
