@@ -64,7 +64,7 @@ public:
 	// Returns the wait status to end with.
 	Result<int> execute()
 	{
-		std::vector<std::string> command = words_.all("COMMAND");
+		std::vector<std::string> command = caller_.command;
 		for (std::string &word : command)
 			word = secrets_.masked(word);
 		return run_steps({[&] { return caller_.with_file_access([&] { return open_outputs(); }); },
@@ -75,7 +75,7 @@ public:
 				  [&] { return files_.apply(); },
 				  [&] { return sandbox_.show_names(policy_.names); }})
 			.and_then([&] {
-				return sandbox_.run(command, secrets_.masked_variables(), [&] { tick(); });
+				return sandbox_.run(command, secrets_.masked(caller_.variables), [&] { tick(); });
 			})
 			.and_then([&](int status) { return finish(status); });
 	}
@@ -247,12 +247,23 @@ private:
 	std::set<std::string> told_, last_poll_;
 };
 
-Result<int> run_as(const Session &session, Caller caller)
+// The secrets are read first, so that a mistake needs no password, and this process hides them too.
+Result<int> run_as_user(const Session &session, const RunOptions &options)
 {
-	caller.starts_root = session.words.has("--as-root");
-	return RunOptions::parse(session.words).and_then([&](const RunOptions &options) {
-		return RunSecrets::read(session.world, options).and_then([&](RunSecrets secrets) {
-			return Run(session, caller, options, std::move(secrets)).execute();
+	return RunSecrets::read(session.world, options).and_then([&](const RunSecrets &) {
+		return run_through_sudo(session.words);
+	});
+}
+
+// This process has no variables. It reads those of the caller only where it asks `world` for one.
+Result<int> run_as_root(const Session &session, const RunOptions &options)
+{
+	return Caller::find(session).and_then([&](const Caller &caller) {
+		World world = session.world;
+		world.variable = std::bind_front(&Caller::variable, &caller);
+		return RunSecrets::read(world, options).and_then([&](RunSecrets secrets) {
+			return Run({world, session.words, session.style, nullptr}, caller, options, std::move(secrets))
+				.execute();
 		});
 	});
 }
@@ -260,8 +271,9 @@ Result<int> run_as(const Session &session, Caller caller)
 Result<> run_behind_appliance(const Session &session)
 {
 	(void)std::signal(SIGCHLD, SIG_DFL); // An ignored one would lose the exit code.
-	const auto status = Caller::find(session.world).and_then([&](Caller caller) {
-		return run_as(session, std::move(caller));
+	const bool calls_sudo = geteuid() != 0 && !session.words.has("--caller");
+	const auto status = RunOptions::parse(session.words).and_then([&](const RunOptions &options) {
+		return calls_sudo ? run_as_user(session, options) : run_as_root(session, options);
 	});
 	if (status)
 		exit_like(*status);

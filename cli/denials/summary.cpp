@@ -106,7 +106,7 @@ std::string warning_of(const relay::Report &report)
 	if (report.kind == relay::Report::Kind::proxy)
 		return destination +
 		       " is a proxy, so allowing it opens every destination; name it in https_proxy "
-		       "instead, and keep that variable with sudo -E";
+		       "instead, and start run without sudo, which removes that variable";
 	if (report.kind == relay::Report::Kind::undelivered)
 		return destination + " did not read the command's last bytes, so the connection was reset";
 	return {};

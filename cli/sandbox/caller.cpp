@@ -18,17 +18,6 @@ namespace neuwerk::cli {
 
 namespace {
 
-std::vector<int> inherited_descriptors()
-{
-	std::vector<int> found;
-	std::error_code unused;
-	for (const auto &entry : std::filesystem::directory_iterator("/proc/self/fd", unused))
-		if (const auto number = parse_number(entry.path().filename().string(), INT32_MAX);
-		    number && fcntl(static_cast<int>(*number), F_GETFD) == 0)
-			found.push_back(static_cast<int>(*number));
-	return found;
-}
-
 using Capabilities = std::array<__user_cap_data_struct, _LINUX_CAPABILITY_U32S_3>;
 
 constexpr std::uint32_t root_job_capabilities = 1U << CAP_CHOWN | 1U << CAP_DAC_OVERRIDE | 1U << CAP_FOWNER |
@@ -96,28 +85,80 @@ std::string weak_point(const std::filesystem::path &path, uid_t uid, int link_co
 	return {};
 }
 
+void name_account(Variables &variables, const passwd *account)
+{
+	if (account == nullptr)
+		return;
+	variables["HOME"] = account->pw_dir;
+	variables["USER"] = variables["LOGNAME"] = account->pw_name;
+}
+
+// sudo has set the variables and the groups for root.
+Result<> adopt_account(Caller &caller)
+{
+	const passwd *account = getpwuid(caller.uid); // NOLINT(concurrency-mt-unsafe): one thread
+	if (!caller.starts_root)
+		name_account(caller.variables, account);
+	return call_result(account == nullptr ? setgroups(0, nullptr)
+					      : initgroups(account->pw_name, caller.gid),
+			   "set", "the user's groups");
+}
+
+// A command that runs as root must not leave root's files in the user's home.
+Result<> adopt_handover(Caller &caller, Handover handover)
+{
+	caller.gid = handover.gid;
+	caller.variables = std::move(handover.variables);
+	std::ranges::move(handover.arguments, std::back_inserter(caller.command));
+	if (caller.starts_root)
+		name_account(caller.variables, getpwuid(0)); // NOLINT(concurrency-mt-unsafe): one thread
+	const int result = setgroups(handover.groups.size(), handover.groups.data());
+	caller.handover = std::move(handover);
+	return call_result(result, "set", "the user's groups");
+}
+
+// A hard limit that root cannot raise stays as sudo has set it.
+void restore_limits(const Handover &handover)
+{
+	umask(handover.umask);
+	for (std::size_t each = 0; each < handover.limits.size(); each++)
+		(void)setrlimit(static_cast<__rlimit_resource>(each), &handover.limits.at(each));
+}
+
 } // namespace
 
-Result<Caller> Caller::find(const World &world)
+Result<Caller> Caller::find(const Session &session)
 {
 	if (geteuid() != 0)
-		return fail(ErrorKind::forbidden, "run needs root to create its appliance: use sudo");
-	if (auto checked = check_capabilities(); !checked)
-		return tl::unexpected(checked.error());
-	const auto uid = parse_number(world.variable("SUDO_UID").value_or("0"), UINT32_MAX - 1),
-		   gid = parse_number(world.variable("SUDO_GID").value_or("0"), UINT32_MAX - 1);
+		return fail(ErrorKind::forbidden, "run needs root to create its appliance");
+	Caller caller{.variables = own_variables(),
+		      .command = session.words.all("COMMAND"),
+		      .starts_root = session.words.has("--as-root")};
+	clearenv(); // NOLINT(concurrency-mt-unsafe): one thread
+	const auto uid = parse_number(caller.variable("SUDO_UID").value_or("0"), UINT32_MAX - 1),
+		   gid = parse_number(caller.variable("SUDO_GID").value_or("0"), UINT32_MAX - 1);
 	if (!uid || !gid)
 		return fail(ErrorKind::invalid_argument, "SUDO_UID or SUDO_GID is not a number");
-	Caller caller{static_cast<uid_t>(*uid), static_cast<gid_t>(*gid), "", "", inherited_descriptors()};
-	if (caller.uid == 0)
+	caller.uid = static_cast<uid_t>(*uid);
+	caller.gid = static_cast<gid_t>(*gid);
+	const auto adopt = [&]() -> Result<> {
+		if (!session.words.has("--caller"))
+			return caller.uid == 0 ? Result<>() : adopt_account(caller);
+		return take_handover(session.words.get("--caller"), caller.uid)
+			.and_then([&](Handover handover) {
+				return adopt_handover(caller, std::move(handover));
+			});
+	};
+	return run_steps({adopt, check_capabilities}).map([&] {
+		caller.descriptors = inherited_descriptors();
 		return caller;
-	if (const passwd *account = getpwuid(caller.uid)) { // NOLINT(concurrency-mt-unsafe): one thread
-		caller.name = account->pw_name;
-		caller.home = account->pw_dir;
-	}
-	const int result =
-		caller.name.empty() ? setgroups(0, nullptr) : initgroups(caller.name.c_str(), caller.gid);
-	return call_result(result, "set", "the user's groups").map([&] { return caller; });
+	});
+}
+
+std::optional<std::string> Caller::variable(const char *name) const
+{
+	const auto found = variables.find(name);
+	return found == variables.end() ? std::nullopt : std::optional(found->second);
 }
 
 Result<> Caller::with_file_access(const Step &work) const
@@ -137,6 +178,8 @@ Result<> Caller::become() const
 		return call_result(-1, "close", "the descriptors");
 	for (const int each : descriptors)
 		fcntl(each, F_SETFD, 0);
+	if (handover)
+		restore_limits(*handover);
 	const std::uint32_t kept = starts_root ? root_job_capabilities : 0;
 	for (unsigned long capability = 0; prctl(PR_CAPBSET_READ, capability) >= 0; capability++)
 		if ((std::uint64_t{kept | file_capabilities} >> capability & 1) == 0 &&
@@ -146,11 +189,6 @@ Result<> Caller::become() const
 		return call_result(setgroups(0, nullptr), "set", "root's groups").and_then([&] {
 			return change_identity(0, 0, kept);
 		});
-	if (!name.empty()) { // sudo has set them for root.
-		set_variable("HOME", home);
-		set_variable("USER", name);
-		set_variable("LOGNAME", name);
-	}
 	return drop_privileges();
 }
 

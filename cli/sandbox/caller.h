@@ -2,6 +2,7 @@
 #pragma once
 
 #include "sandbox/namespaces.h"
+#include "sandbox/sudo.h"
 #include "session/session.h"
 
 namespace neuwerk::cli {
@@ -9,12 +10,17 @@ namespace neuwerk::cli {
 struct Caller {
 	uid_t uid = 0;
 	gid_t gid = 0;
-	std::string name, home;       // empty without sudo, or without an account
-	std::vector<int> descriptors; // those that this process has inherited
-	bool starts_root = false;     // The command runs as root, with the capabilities for files and users.
+	std::vector<int> descriptors = {}; // those that the command inherits
+	Variables variables = {};          // for the command
+	std::vector<std::string> command = {};
+	std::optional<Handover> handover = {}; // if `run` has called sudo itself
+	bool starts_root = false; // The command runs as root, with the capabilities for files and users.
 
-	// Without sudo, it is root. This process gets the user's supplementary groups.
-	[[nodiscard]] static Result<Caller> find(const World &world);
+	// Without sudo, it is root. This process gets the user's supplementary groups, and loses its
+	// variables.
+	[[nodiscard]] static Result<Caller> find(const Session &session);
+
+	[[nodiscard]] std::optional<std::string> variable(const char *name) const;
 
 	// Runs `work` with the user's access to files.
 	[[nodiscard]] Result<> with_file_access(const Step &work) const;

@@ -18,7 +18,6 @@ namespace {
 // systemd-resolved also answers on the system bus.
 constexpr std::array hidden_directories{"/run/systemd/resolve", "/run/dbus", "/run/nscd", "/run/avahi-daemon",
 					"/run/neuwerk"};
-constexpr std::array forwarded_signals{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGALRM, SIGWINCH};
 
 // Root owns the kernel's settings, and needs no capability to write them.
 Result<> protect_kernel_settings()
@@ -42,7 +41,6 @@ Result<> hide_sockets()
 	return mount_empty("tmpfs", sandbox::appliance_directory, "mode=555");
 }
 
-// The terminal signals the command itself, except for the hangup that it sends to a session leader.
 int forward_signals(pid_t child, const sigset_t &signals, const std::function<void()> &tick)
 {
 	constexpr timespec period{0, std::chrono::nanoseconds(tick_period).count()};
@@ -50,21 +48,34 @@ int forward_signals(pid_t child, const sigset_t &signals, const std::function<vo
 	while (waitpid(child, &status, WNOHANG) == 0)
 		if (siginfo_t info{}; sigtimedwait(&signals, &info, &period) < 0)
 			tick();
-		else if (info.si_signo != SIGCHLD && (info.si_code != SI_KERNEL || info.si_signo == SIGHUP))
+		else if (is_for_child(info.si_signo, info.si_code))
 			kill(child, info.si_signo);
 	return status;
 }
 
 } // namespace
 
-Result<int> run_confined(const std::vector<std::string> &command, const Caller &caller, const Step &prepare,
-			 const std::function<void()> &tick)
+sigset_t block_forwarded_signals(sigset_t &before)
 {
-	sigset_t signals{}, before{};
+	sigset_t signals{};
 	for (const int each : forwarded_signals)
 		sigaddset(&signals, each);
 	sigaddset(&signals, SIGCHLD);
 	pthread_sigmask(SIG_BLOCK, &signals, &before);
+	return signals;
+}
+
+// The terminal signals the command itself, except for the hangup that it sends to a session leader.
+bool is_for_child(int signal_number, int code)
+{
+	return signal_number != SIGCHLD && (code != SI_KERNEL || signal_number == SIGHUP);
+}
+
+Result<int> run_confined(const std::vector<std::string> &command, const Caller &caller, const Step &prepare,
+			 const std::function<void()> &tick)
+{
+	sigset_t before{};
+	const sigset_t signals = block_forwarded_signals(before);
 	PidNamespace processes;
 	const auto child = processes.spawn([&] {
 		pthread_sigmask(SIG_SETMASK, &before, nullptr);

@@ -7,7 +7,9 @@
 #include <fcntl.h>
 #include <sched.h>
 #include <sys/mount.h>
+#include <sys/prctl.h>
 #include <sys/wait.h>
+#include <algorithm>
 #include <csignal>
 #include <cstdio>
 #include <cstring>
@@ -69,6 +71,25 @@ void execute(std::vector<std::string> words)
 	const int error = errno;
 	std::fprintf(stderr, "neuwerkctl: %s\n", system_error("run", words.front(), error).what.c_str());
 	_exit(error == ENOENT ? exit_no_program : exit_not_executable);
+}
+
+Result<> start_helper(std::vector<int> kept, const std::function<void()> &body)
+{
+	const pid_t parent = getpid(), child = fork();
+	if (child != 0)
+		return call_result(child, "start", "a process");
+	std::ranges::sort(kept);
+	unsigned first = 0;
+	for (const int each : kept) {
+		if (static_cast<unsigned>(each) > first)
+			close_range(first, static_cast<unsigned>(each) - 1, 0);
+		first = static_cast<unsigned>(each) + 1;
+	}
+	close_range(first, ~0U, 0);
+	setsid();
+	if (prctl(PR_SET_PDEATHSIG, static_cast<unsigned long>(SIGKILL)) == 0 && getppid() == parent)
+		body();
+	_exit(0);
 }
 
 // Init ends only when the other children have been reaped.

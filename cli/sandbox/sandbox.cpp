@@ -179,9 +179,11 @@ Result<> Sandbox::show_names(const relay::NameSettings &names) const
 Result<int> Sandbox::run(const std::vector<std::string> &command, Variables variables,
 			 const std::function<void()> &tick)
 {
+	Variables own = trust_variables_;
 	if (settings_.proxy)
-		variables.insert(settings_.proxy->variables.begin(), settings_.proxy->variables.end());
-	variables.insert(trust_variables_.begin(), trust_variables_.end());
+		own.insert(settings_.proxy->variables.begin(), settings_.proxy->variables.end());
+	for (const auto &[name, value] : own)
+		variables[name] = value;
 	const auto prepare = [&] {
 		for (const auto &[name, value] : variables)
 			set_variable(name, value);

@@ -31,7 +31,7 @@ public:
 	[[nodiscard]] Result<> create_ca();
 	// Call it before run(), and after each change.
 	[[nodiscard]] Result<> show_names(const relay::NameSettings &names) const;
-	// Call it after the policy was applied. Returns the wait status of the command.
+	// Call it after the policy was applied. `variables` is the whole environment. Returns the wait status of the command.
 	[[nodiscard]] Result<int> run(const std::vector<std::string> &command, Variables variables,
 				      const std::function<void()> &tick);
 

@@ -29,8 +29,7 @@ Result<RunSecrets> RunSecrets::read(const World &world, const RunOptions &option
 	for (const auto &[variable, servers] : options.secrets) {
 		const std::optional<std::string> value = world.variable(variable.c_str());
 		if (trimmed(value).empty())
-			return fail(ErrorKind::invalid_argument, "--secret: its variable is not set; sudo "
-								 "keeps one with --preserve-env=VARIABLE");
+			return fail(ErrorKind::invalid_argument, "--secret: its variable is not set; sudo removes variables, so start run without sudo");
 		secrets.values_[variable] = trimmed(value);
 		erase_from_own_arguments(trimmed(value));
 		secrets.injections.push_back(
@@ -69,18 +68,13 @@ std::string RunSecrets::masked(std::string written) const
 	return written;
 }
 
-Variables RunSecrets::masked_variables() const
+Variables RunSecrets::masked(Variables variables) const
 {
-	Variables changed;
-	for (char **each = environ; *each != nullptr; each++) {
-		const std::string_view entry = *each;
-		const std::string value(entry.substr(entry.find('=') + 1));
-		if (const std::string hidden = masked(value); hidden != value)
-			changed[std::string(entry.substr(0, entry.find('=')))] = hidden;
-	}
+	for (auto &[name, value] : variables)
+		value = masked(value);
 	for (const Injection &injection : injections)
-		changed[injection.variable] = injection.placeholder;
-	return changed;
+		variables[injection.variable] = injection.placeholder;
+	return variables;
 }
 
 } // namespace neuwerk::cli

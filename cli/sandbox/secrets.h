@@ -15,8 +15,7 @@ public:
 	[[nodiscard]] Result<> store(Client client) const;
 	// Returns the text with a placeholder for each value.
 	[[nodiscard]] std::string masked(std::string written) const;
-	// Returns each variable of this process that has to change, with its new value.
-	[[nodiscard]] Variables masked_variables() const;
+	[[nodiscard]] Variables masked(Variables variables) const;
 
 	std::vector<Injection> injections;
 

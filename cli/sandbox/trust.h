@@ -3,11 +3,7 @@
 
 #include "sandbox/caller.h"
 
-#include <map>
-
 namespace neuwerk::cli {
-
-using Variables = std::map<std::string, std::string>;
 
 // Returns the CAs in the files that the caller's variables name.
 [[nodiscard]] std::string callers_certificates(World &world, const Caller &caller);

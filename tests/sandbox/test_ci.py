@@ -85,11 +85,11 @@ class Jobs(WorkstationTest):
         cls.enterClassContext(serve_files(cls.internet, cls.folder / "web", 443, cls.leaf))
 
     def run_job(self, command, variables, requirement):
-        """The test is root already, so it omits sudo."""
+        """A job with --as-root runs as root, and the other one as a user who has sudo."""
         (self.folder / "requirements.txt").write_text(requirement)
-        before = f"rm -rf wheels network.json step.md; export PATH={BINARIES}:$PATH PIP_CONFIG_FILE=/dev/null PIP_CERT=$SSL_CERT_FILE PIP_RETRIES=0"
-        done = subprocess.run(self.on_machine("sh", "-c", command.removeprefix("sudo -E "), before=f"{before}; {variables}"),
-                              capture_output=True, text=True, timeout=TIMEOUT_S)
+        before = f"rm -rf wheels network.json step.md; export PATH=$PATH:{BINARIES} PIP_CONFIG_FILE=/dev/null PIP_CERT=$SSL_CERT_FILE PIP_RETRIES=0"
+        start = self.on_machine if "--as-root" in command else self.as_user
+        done = subprocess.run(start("sh", "-c", command, before=f"{before}; {variables}"), capture_output=True, text=True, timeout=TIMEOUT_S)
         report = json.loads((self.folder / "network.json").read_text())
         self.assertEqual(([each["host"] for each in report["allowed"]], len([*self.folder.glob("wheels/*.whl")])), ([FILES, INDEX], 1), done.stderr)
         return done.returncode, [each["allow"] for each in report["denied"]]

@@ -1,5 +1,4 @@
 """Tests the user, the terminal, the signals and the end of a command under `neuwerkctl run`."""
-import contextlib
 import os
 import signal
 import subprocess
@@ -9,21 +8,9 @@ from pathlib import Path
 
 from lab.appliance import eventually, main, measured
 from lab.origins import Origin
-from workstation import TIMEOUT_S, USER, WorkstationTest
+from workstation import TIMEOUT_S, USER, WorkstationTest, descendants, is_running
 
 BOUNDING_SET = f"{1 << 10 | 1 << 13:016x}"  # A program with such a file capability, as ping has, could not start otherwise.
-
-
-def descendants(pid):
-    children = [int(each) for path in Path(f"/proc/{pid}/task").glob("*/children") for each in path.read_text().split()]
-    return children + [each for child in children for each in descendants(child)]
-
-
-def is_running(pid):
-    """The init of a namespace has no command line while it waits for its orphans to be reaped."""
-    with contextlib.suppress(OSError):
-        return bool(Path(f"/proc/{pid}/cmdline").read_bytes())
-    return False
 
 
 class Process(WorkstationTest):

@@ -1,10 +1,11 @@
-"""Provides a machine without an appliance, on which an ordinary user calls `sudo neuwerkctl run`."""
+"""Provides a machine without an appliance, on which an ordinary user calls `neuwerkctl run`."""
 import contextlib
 import os
 import pwd
 import re
 import subprocess
 import unittest
+from pathlib import Path
 
 from lab.appliance import BINARIES, Appliance, eventually
 from lab.certificates import certify
@@ -17,7 +18,7 @@ from lab.real_programs import confined
 USER, TIMEOUT_S = pwd.getpwnam("daemon"), 180
 CANNOT_RESOLVE, CANNOT_CONNECT, HTTP_ERROR = 6, 7, 22  # exit codes of curl
 CURL = "curl -qfgs -m 20 -o /dev/null"
-OWN_ETC = "mount -n --bind etc /etc"
+OWN_ETC, FURTHER_GROUP = "mount -n --bind etc /etc", 4243
 
 
 def offered(summary):
@@ -28,6 +29,18 @@ def replace(path, content):
     """Renames a new file over it, as network managers and editors do."""
     path.with_suffix(".new").write_text(content)
     path.with_suffix(".new").rename(path)
+
+
+def descendants(pid):
+    children = [int(each) for path in Path(f"/proc/{pid}/task").glob("*/children") for each in path.read_text().split()]
+    return children + [each for child in children for each in descendants(child)]
+
+
+def is_running(pid):
+    """The init of a namespace has no command line while it waits for its orphans to be reaped."""
+    with contextlib.suppress(OSError):
+        return bool(Path(f"/proc/{pid}/cmdline").read_bytes())
+    return False
 
 
 class Terminal:
@@ -91,6 +104,15 @@ class WorkstationTest(unittest.TestCase):
         """The script `before` runs as root, among the mounts of the machine."""
         variables = [f"SUDO_UID={USER.pw_uid}", f"SUDO_GID={USER.pw_gid}", "PATH=/usr/bin:/usr/sbin:/usr/local/bin", f"SSL_CERT_FILE={self.root.path}"]
         return self.machine.command(*confined(self.folder, "env", *variables, "sh", "-ec", f'{before}; exec "$@"', "-", *words))
+
+    def as_user(self, *words, before=":", sudoers="NOPASSWD: ALL"):
+        """The user has a real sudo, whose settings remove as much as possible. `before` runs as root."""
+        path, own = f"{self.folder}/bin:/usr/bin:/usr/sbin", self.own_etc() / "sudoers"
+        own.write_text(f'Defaults env_reset, use_pty, !fqdn, umask=077, secure_path="/usr/bin:/usr/sbin"\n{USER.pw_name} ALL=(ALL) {sudoers}\n')
+        (self.folder / "etc/hosts").write_text(f"127.0.0.1 localhost {os.uname().nodename}\n")
+        (self.folder / "bin").mkdir(exist_ok=True)
+        return self.on_machine("setpriv", f"--reuid={USER.pw_uid}", f"--regid={USER.pw_gid}", f"--groups={FURTHER_GROUP}", *words,
+                               before=f"{OWN_ETC}; mount -n --bind {BINARIES} bin; unset SUDO_UID SUDO_GID; export PATH={path}; {before}")
 
     def words(self, *words, **more):
         return self.on_machine(BINARIES / "neuwerkctl", "run", *words, **more)
