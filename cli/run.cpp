@@ -75,7 +75,8 @@ public:
 				  [&] { return files_.apply(); },
 				  [&] { return sandbox_.show_names(policy_.names); }})
 			.and_then([&] {
-				return sandbox_.run(command, secrets_.masked(caller_.variables), [&] { tick(); });
+				return sandbox_.run(command, secrets_.masked(caller_.variables),
+						    [&] { tick(); });
 			})
 			.and_then([&](int status) { return finish(status); });
 	}
@@ -106,7 +107,8 @@ private:
 							   " names the proxy, which opens every destination; "
 							   "run needs only the destinations behind it"));
 		return sandbox_.start({options_.openings(), std::move(proxy), words_.has("--report"),
-				       policy_.names.resolvers.search_domains});
+				       policy_.names.resolvers.search_domains, secrets_.parameters(),
+				       secrets_.hidden_files()});
 	}
 
 	// An edit can add the first HTTP rule, and the command reads its trust stores only once.
@@ -138,10 +140,21 @@ private:
 			    !done)
 				tell_once("the machine's new resolver settings do not apply: " +
 					  done.error().what);
+		for (const std::string &warning : secrets_.renew(session_.client()))
+			tell_once(warning);
 		if (words_.has("--reload"))
 			tell(files_.reload());
 		if (++tick_count_ % ticks_per_poll == 0 && !words_.has("--learn"))
 			show_new_denials();
+	}
+
+	[[nodiscard]] std::vector<std::string> warnings_in(const Evidence &evidence) const
+	{
+		std::vector<std::string> warnings;
+		if (!secrets_.injections.empty())
+			warnings = secrets_.unreplaced_in(service_log());
+		std::ranges::transform(evidence.reports, std::back_inserter(warnings), warning_of);
+		return warnings;
 	}
 
 	void show_new_denials()
@@ -149,8 +162,8 @@ private:
 		const auto evidence = sandbox_.evidence_since(session_.world.now_s() - poll_overlap_s);
 		if (!evidence)
 			return tell_once("the denials are unknown: " + evidence.error().what);
-		for (const relay::Report &report : evidence->reports)
-			tell_once(warning_of(report));
+		for (const std::string &warning : warnings_in(*evidence))
+			tell_once(warning);
 		std::set<std::string> lines;
 		std::ranges::transform(denials_in(*evidence, policy_), std::inserter(lines, lines.end()),
 				       live_line);
@@ -171,9 +184,8 @@ private:
 			session_.warn(message);
 			return status;
 		}
-		for (const relay::Report &report : evidence->reports)
-			if (const std::string warning = warning_of(report);
-			    !warning.empty() && (log_ || !told_.contains(warning)))
+		for (const std::string &warning : warnings_in(*evidence))
+			if (!warning.empty() && (log_ || !told_.contains(warning)))
 				session_.warn(warning);
 		const bool is_complete = evidence->findings.size() + 1 < Sandbox::finding_limit_count;
 		if (!is_complete)
@@ -239,7 +251,7 @@ private:
 	const Session session_; // with the private appliance
 	const Words &words_;
 	const RunOptions options_;
-	const RunSecrets secrets_;
+	RunSecrets secrets_;
 	RunPolicy files_;
 	CommandPolicy &policy_;
 	Fd log_, step_summary_;
@@ -250,7 +262,8 @@ private:
 // The secrets are read first, so that a mistake needs no password, and this process hides them too.
 Result<int> run_as_user(const Session &session, const RunOptions &options)
 {
-	return RunSecrets::read(session.world, options).and_then([&](const RunSecrets &) {
+	const Caller user{.uid = geteuid(), .gid = getegid(), .variables = own_variables()};
+	return RunSecrets::read(user, options).and_then([&](const RunSecrets &) {
 		return run_through_sudo(session.words);
 	});
 }
@@ -261,8 +274,9 @@ Result<int> run_as_root(const Session &session, const RunOptions &options)
 	return Caller::find(session).and_then([&](const Caller &caller) {
 		World world = session.world;
 		world.variable = std::bind_front(&Caller::variable, &caller);
-		return RunSecrets::read(world, options).and_then([&](RunSecrets secrets) {
-			return Run({world, session.words, session.style, nullptr}, caller, options, std::move(secrets))
+		return RunSecrets::read(caller, options).and_then([&](RunSecrets secrets) {
+			return Run({world, session.words, session.style, nullptr}, caller, options,
+				   std::move(secrets))
 				.execute();
 		});
 	});

@@ -2,6 +2,7 @@
 #include "denials/command_policy.h"
 
 #include "base/text.h"
+#include "policy/injection.h"
 
 #include <algorithm>
 
@@ -47,10 +48,15 @@ Json trace_denial(const Injection &injection, Destination server)
 
 Json injection_entry(const Injection &injection)
 {
+	std::set<std::string> headers = injection.headers;
+	headers.insert({"job-token", "deploy-token"}); // GitLab's
+	for (const std::string_view usual : policy::credential_headers)
+		headers.emplace(usual);
 	return Json::object({{"id", injection.variable},
 			     {"secret", injection.variable},
 			     {"placeholder", injection.placeholder},
 			     {"hosts", injection.hosts()},
+			     {"headers", Json::Array(headers.begin(), headers.end())},
 			     {"groups", Json::Array{secret_group}}});
 }
 
@@ -173,7 +179,11 @@ Json CommandPolicy::document() const
 		adapt_group(group, audits);
 	for (const Injection &injection : injections) {
 		entries.push_back(injection_entry(injection));
+		Destinations servers = injection.servers;
 		for (const Destination &server : injection.servers)
+			if (server.port == https_port) // The proxy reports a placeholder in plain HTTP.
+				servers.insert({server.host, "tcp", http_port});
+		for (const Destination &server : servers)
 			secret_rules.push_back(trace_denial(injection, server));
 	}
 	groups.insert(groups.begin(),

@@ -14,6 +14,7 @@ inline const std::string marker_address = "192.0.0.8";
 struct Injection {
 	std::string variable, placeholder;
 	Destinations servers;
+	std::set<std::string> headers = {}, parameters = {}; // besides the usual headers
 
 	[[nodiscard]] Json::Array hosts() const;
 };

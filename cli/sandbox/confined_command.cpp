@@ -2,7 +2,6 @@
 #include "sandbox/confined_command.h"
 
 #include "sandbox/layout.h"
-#include "sandbox/name_files.h"
 
 #include <fcntl.h>
 #include <sys/mount.h>
@@ -82,8 +81,7 @@ Result<int> run_confined(const std::vector<std::string> &command, const Caller &
 		const bool is_root = caller.uid == 0 || caller.starts_root;
 		return run_steps({prepare, hide_sockets,
 				  [&] { return is_root ? protect_kernel_settings() : Result<>(); },
-				  mount_name_files, [&] { return caller.become(); },
-				  [&]() -> Result<> { execute(command); }});
+				  [&] { return caller.become(); }, [&]() -> Result<> { execute(command); }});
 	});
 	return child.map([&](pid_t pid) {
 		(void)std::signal(SIGPIPE, SIG_IGN); // A closed standard error must not end the command.

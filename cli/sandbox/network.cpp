@@ -234,9 +234,14 @@ Result<> become_service()
 	return {};
 }
 
+std::string service_log()
+{
+	return SystemFiles().read(log_path).value_or("");
+}
+
 tl::unexpected<Error> service_failure(const std::string &what)
 {
-	std::string log = SystemFiles().read(log_path).value_or("");
+	std::string log = service_log();
 	log.erase(log.find_last_not_of('\n') + 1);
 	if (log.size() > log_tail_bytes)
 		log.erase(0, log.rfind('\n', log.size() - log_tail_bytes) + 1);

@@ -30,6 +30,7 @@ private:
 [[nodiscard]] Result<> enter_network(const Fd &network);
 // Detaches this process from the terminal and the caller's environment, and sends its output to a log.
 [[nodiscard]] Result<> become_service();
+[[nodiscard]] std::string service_log();
 // An error that ends with the last lines of that log.
 [[nodiscard]] tl::unexpected<Error> service_failure(const std::string &what);
 

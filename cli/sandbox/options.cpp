@@ -1,12 +1,14 @@
-// Parses --allow, --publish and --secret, and checks the combinations of all options.
+// Parses --allow, --publish, --secret and --secret-file, and checks the combinations of all options.
 #include "sandbox/options.h"
 
 #include "base/address.h"
 #include "base/spelling.h"
 #include "base/text.h"
 #include "denials/denials.h"
+#include "policy/injection.h"
 
 #include <algorithm>
+#include <sstream>
 
 namespace neuwerk::cli {
 
@@ -30,19 +32,55 @@ bool is_forwarded(const Destination &destination)
 	       address.value_or(ipv4_loopback) == ipv4_loopback;
 }
 
-// The message omits the text, which may be the secret itself.
+// The messages of these functions omit the text, which may be the secret itself.
+Result<> add_places(const std::string &list, Injection &injection)
+{
+	std::istringstream entries(list + ',');
+	for (std::string entry; std::getline(entries, entry, ',');) {
+		const std::size_t equals = entry.find('=');
+		const std::string place = entry.substr(0, equals),
+				  name = equals == std::string::npos ? "" : entry.substr(equals + 1);
+		if (!can_carry_secret(place, name))
+			return refused("--secret",
+				       "after the host, write ,header=NAME or ,query=NAME; a header that "
+				       "frames or routes a request cannot carry a secret");
+		if (place == "header")
+			injection.headers.insert(lower(name));
+		else
+			injection.parameters.insert(name);
+	}
+	return {};
+}
+
 Result<> add_secret(const std::string &written, RunOptions &options)
 {
-	const std::size_t equals = written.find('=');
+	const std::size_t equals = written.find('='), comma = written.find(',');
 	const std::string variable = written.substr(0, equals);
-	auto server = Destination::parse(equals == std::string::npos ? "" : written.substr(equals + 1));
+	auto server =
+		Destination::parse(equals < comma ? written.substr(equals + 1, comma - equals - 1) : "");
 	if (!is_plain_name(variable) || !server || !server->is_name() || server->protocol != "tcp" ||
 	    !server->method.empty() || is_on_loopback(*server))
 		return refused("--secret",
 			       "write the name of a variable and a hostname, as in TOKEN=api.example.com");
 	if (server->port == 0)
 		server->port = https_port;
-	options.secrets[variable].insert(*server);
+	Injection &injection = options.secrets[variable];
+	injection.variable = variable;
+	injection.servers.insert(*server);
+	return comma == std::string::npos ? Result<>() : add_places(written.substr(comma + 1), injection);
+}
+
+Result<> add_secret_file(const std::string &written, RunOptions &options)
+{
+	const std::size_t equals = written.find('=');
+	const std::string variable = written.substr(0, equals);
+	if (equals == std::string::npos || equals + 1 == written.size())
+		return refused("--secret-file",
+			       "write the name of a variable and a file, as in TOKEN=/run/app/token");
+	if (!options.secrets.contains(variable))
+		return refused("--secret-file", "its variable also needs --secret VARIABLE=HOST");
+	if (!options.secret_files.emplace(variable, written.substr(equals + 1)).second)
+		return refused("--secret-file", "give it only once for " + variable);
 	return {};
 }
 
@@ -63,6 +101,13 @@ Result<> check_files(const Words &words)
 
 } // namespace
 
+bool can_carry_secret(std::string_view place, const std::string &name)
+{
+	return policy::is_plain_word(name) &&
+	       (place == "query" ||
+		(place == "header" && std::ranges::count(policy::framing_headers, lower(name)) == 0));
+}
+
 Result<RunOptions> RunOptions::parse(const Words &words)
 {
 	RunOptions options;
@@ -78,6 +123,9 @@ Result<RunOptions> RunOptions::parse(const Words &words)
 	}
 	for (const std::string &written : words.all("--secret"))
 		if (auto added = add_secret(written, options); !added)
+			return tl::unexpected(added.error());
+	for (const std::string &written : words.all("--secret-file"))
+		if (auto added = add_secret_file(written, options); !added)
 			return tl::unexpected(added.error());
 	for (const std::string &written : words.all("--publish")) {
 		const auto port = static_cast<std::uint16_t>(parse_number(written, UINT16_MAX).value_or(0));

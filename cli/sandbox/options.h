@@ -8,9 +8,10 @@
 namespace neuwerk::cli {
 
 struct RunOptions {
-	Destinations allowed;                        // without those on loopback
-	Destinations on_loopback;                    // the rest of --allow
-	std::map<std::string, Destinations> secrets; // the servers of each variable
+	Destinations allowed;                            // without those on loopback
+	Destinations on_loopback;                        // the rest of --allow
+	std::map<std::string, Injection> secrets;        // by variable, without a placeholder
+	std::map<std::string, std::string> secret_files; // by variable
 	std::set<std::uint16_t> published_ports;
 	std::vector<std::string> preset_hosts; // of the presets in --allow
 
@@ -22,5 +23,8 @@ struct RunOptions {
 	// Returns a warning for each --allow that opens nothing on this machine.
 	[[nodiscard]] std::vector<std::string> idle_options(const relay::Hosts &hosts) const;
 };
+
+// Returns whether --secret accepts `place`=`name` after its host.
+[[nodiscard]] bool can_carry_secret(std::string_view place, const std::string &name);
 
 } // namespace neuwerk::cli

@@ -7,7 +7,6 @@
 #include "relay/addresses.h"
 #include "sandbox/confined_command.h"
 #include "sandbox/layout.h"
-#include "sandbox/name_files.h"
 
 #include <sched.h>
 #include <sys/mount.h>
@@ -44,9 +43,11 @@ Result<> mount_private_files()
 		 [&] { return mount_empty("bpf", pins, "mode=700"); }});
 }
 
-Json proxy_config(const std::optional<CompanyProxy> &company, bool has_ca_file)
+Json proxy_config(const Sandbox::Settings &settings, bool has_ca_file)
 {
+	const std::optional<CompanyProxy> &company = settings.proxy;
 	Json config = Json::object({{"threads", std::uint64_t{2}}, {"deny_response", "forbidden"}});
+	config.set("secret_parameters", settings.secret_parameters);
 	if (has_ca_file)
 		config.set("upstream_ca", ca_file);
 	if (!company)
@@ -102,7 +103,7 @@ Result<> Sandbox::write_config() const
 		relay::networks, ", '", relay::networks6, "']}\n",
 		"dns: {client_queries_per_second: 0, cache_mib: 0, upstreams: ", Json(resolvers).compact(),
 		", domains: ", domains_config(settings_.search_domains).compact(), "}\n",
-		"proxy: ", proxy_config(settings_.proxy, !certificates.empty()).compact(), '\n',
+		"proxy: ", proxy_config(settings_, !certificates.empty()).compact(), '\n',
 		"dataplane:\n  snat: none\n  ipv6: ", kernel_has_ipv6() ? "true" : "false",
 		"\n  flow_lines: 16384\n  flow_lines_max: 1048576\n  policy_nodes: 16384\n  ports:\n",
 		"  - {interface: inside, side: inside, mode: generic}\n",
@@ -188,7 +189,9 @@ Result<int> Sandbox::run(const std::vector<std::string> &command, Variables vari
 		for (const auto &[name, value] : variables)
 			set_variable(name, value);
 		mount_trust_store(trust_variables_);
-		return enter_network(network_.command);
+		return enter_network(network_.command).and_then([&] {
+			return mount_name_files(settings_.hidden_files);
+		});
 	};
 	return await_success("/ready").and_then(
 		[&] { return run_confined(command, caller_, prepare, tick); });

@@ -3,6 +3,7 @@
 
 #include "denials/denials.h"
 #include "sandbox/company_proxy.h"
+#include "sandbox/name_files.h"
 #include "sandbox/network.h"
 #include "sandbox/trust.h"
 
@@ -17,6 +18,8 @@ public:
 		std::optional<CompanyProxy> proxy;
 		bool keeps_history = false;
 		std::vector<std::string> search_domains = {};
+		Json::Array secret_parameters = {};
+		std::vector<HiddenFile> hidden_files = {};
 	};
 
 	Sandbox(World &world, Caller caller);
