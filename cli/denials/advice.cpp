@@ -95,7 +95,8 @@ void advise(Client client, const CommandPolicy &policy, std::vector<Denial> &den
 	for (Denial &denial : denials) {
 		if (!denial.cause.empty())
 			continue;
-		const auto offer = Destination::parse(denial.subject());
+		const auto offer =
+			Destination::parse(denial.guess ? denial.guess->spelling() : denial.subject());
 		if (!offer || offers.size() == test_limit_count) {
 			denial.cause = offer ? "too many denials to evaluate" : "no option can express it";
 			continue;

@@ -136,6 +136,13 @@ Json::Array Injection::hosts() const
 	return {names.begin(), names.end()};
 }
 
+bool CommandPolicy::denies_by_default() const
+{
+	return !audits && std::ranges::all_of(files, [](const PolicyFile &file) {
+		return file.otherwise == PolicyFile::Default::deny;
+	});
+}
+
 bool CommandPolicy::reorders_rules() const
 {
 	return std::ranges::count_if(files, has_deny) > 1;

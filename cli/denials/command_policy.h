@@ -30,6 +30,8 @@ struct CommandPolicy {
 	[[nodiscard]] Json document() const;
 	// Fails if the files give one set different contents.
 	[[nodiscard]] Result<> check() const;
+	// Returns false if what no rule decides passes, also if that is only because of an audit.
+	[[nodiscard]] bool denies_by_default() const;
 	// Returns true if the deny rules of several files have to precede their allow rules.
 	[[nodiscard]] bool reorders_rules() const;
 	// Returns the groups of the files, as `document()` names and orders them.

@@ -2,8 +2,10 @@
 #include "denials/denials.h"
 
 #include "base/address.h"
+#include "base/spelling.h"
 #include "base/text.h"
 #include "policy/hosts/syntax/entry.h"
+#include "relay/addresses.h"
 
 #include <algorithm>
 
@@ -11,7 +13,10 @@ namespace neuwerk::cli {
 
 namespace {
 
-constexpr std::size_t path_cut_bytes = 256; // A finding keeps no more of a path.
+constexpr std::size_t path_cut_bytes = 256;     // A finding keeps no more of a path.
+constexpr std::size_t guess_limit_count = 1000; // denied lookups
+constexpr std::array metadata_names{"metadata.google.internal", "metadata.goog",
+				    "instance-data.ec2.internal"};
 
 std::string host_in(const Json &finding)
 {
@@ -29,17 +34,54 @@ Destination destination_at(std::string host, std::uint64_t protocol, std::uint64
 	return {std::move(host), name, static_cast<std::uint16_t>(port)};
 }
 
-// A name cannot open an address that is not remote.
+bool is_in_private_networks(const Address &address)
+{
+	return parse_network(relay::networks)->contains(address) ||
+	       parse_network(relay::networks6)->contains(address);
+}
+
+// A name cannot open an address that is not remote. Whoever owns the name chooses the address, so the
+// summary does not offer that either.
 void apply_scope(Denial &denial)
 {
 	const auto address = parse_address(denial.address);
-	const relay::Scope scope = address ? relay::scope_of(*address) : relay::Scope::remote;
-	if (scope == relay::Scope::remote || address->is_unspecified())
+	if (!address || address->is_unspecified())
 		return;
-	denial.destination.host = denial.address;
-	denial.is_audited = false;
-	if (scope == relay::Scope::closed || denial.destination.port == 0)
+	const relay::Scope scope = relay::scope_of(*address);
+	if (is_in_private_networks(*address))
+		denial.cause = "no option opens an address of the appliance";
+	else if (scope == relay::Scope::remote)
+		return;
+	else if (scope == relay::Scope::machine && denial.destination.host != denial.address)
+		denial.cause = text("its address ", denial.address,
+				    " is this machine, which opens only by address and port");
+	else if (scope == relay::Scope::closed || denial.destination.port == 0)
 		denial.cause = closed_cause(*address);
+	denial.is_audited = false;
+}
+
+// Returns why no option helps with this name or protocol, or the empty string.
+std::string closed_cause_of(const Destination &destination)
+{
+	const auto is_within = [&](const char *entry) { return covers(entry, destination.host); };
+	if (is_within(".localhost"))
+		return "the command has its own loopback, so use the name localhost and allow its port";
+	if (is_within(".invalid"))
+		return "no such name can exist";
+	if (std::ranges::any_of(metadata_names, is_within))
+		return "no option opens a metadata service";
+	if (destination.protocol != "tcp" && destination.protocol != "udp" && destination.protocol != "icmp")
+		return text("only TCP, UDP and ping pass, and this is the protocol ", destination.protocol);
+	return {};
+}
+
+// The DNS proxy also denies a name that the policy allows, if the answer has only protected addresses. No
+// rule decides then, and the group is the one that has allowed the name.
+bool has_protected_address(const Json &finding, const CommandPolicy &policy)
+{
+	return finding["finding_type"].text() == "dns_deny" && finding["rule"].text().empty() &&
+	       !finding["audited"].truth() &&
+	       (finding["source_group"].text() != default_group || !policy.denies_by_default());
 }
 
 std::string cause_in(const Json &finding, const std::string &host)
@@ -81,7 +123,8 @@ Denial with_request(Denial denial, const std::string &request)
 	return denial;
 }
 
-void add_finding(const Json &finding, const Json::Array &rules, std::vector<Denial> &denials)
+void add_finding(const Json &finding, const CommandPolicy &policy, const Json::Array &rules,
+		 std::vector<Denial> &denials)
 {
 	const std::string host = host_in(finding), reason = finding["reason"].text();
 	Denial denial{.destination = {host},
@@ -94,6 +137,10 @@ void add_finding(const Json &finding, const Json::Array &rules, std::vector<Deni
 	if (!denial.is_lookup)
 		denial.destination =
 			destination_at(host, finding["proto"].number(), finding["dst_port"].number());
+	if (denial.cause.empty())
+		denial.cause = closed_cause_of(denial.destination);
+	if (denial.cause.empty() && has_protected_address(finding, policy))
+		denial.cause = "its address is on loopback or link-local, which no name opens";
 	apply_scope(denial);
 	const Json::Array &requests = finding["sample_requests"].items();
 	if (requests.empty() || reason != "policy" || (denial.cause.empty() && !is_intercepted(rules, host)))
@@ -153,6 +200,46 @@ private:
 	std::optional<std::set<std::string>> resolved_;
 };
 
+// A denied lookup shows no port, but the program's command line often does. A program whose line names no
+// server may have wanted the web ports of any host.
+void guess_services(const Evidence &evidence, std::vector<Denial> &denials)
+{
+	const auto lacks_port = [](const Denial &each) {
+		return each.is_lookup && !each.is_audited && each.cause.empty();
+	};
+	std::vector<Denial> lookups, guessed;
+	std::ranges::copy_if(denials, std::back_inserter(lookups), lacks_port);
+	if (!evidence.command_lines || lookups.empty() || lookups.size() > guess_limit_count)
+		return;
+	std::set<std::string> for_web, for_others;
+	bool has_silent_program = false;
+	for (const CommandLine &line : evidence.command_lines()) {
+		const std::string program = program_of(line);
+		bool names_server =
+			program == "git" || std::ranges::any_of(line, [](const std::string &word) {
+				return word.find("://") != std::string::npos;
+			});
+		for (const Denial &denial : lookups)
+			for (const Destination &service : services_in(line, denial.destination.host)) {
+				names_server = true;
+				(service == denial.destination ? for_web : for_others).insert(service.host);
+				if (service == denial.destination)
+					continue;
+				guessed.push_back(denial);
+				guessed.back().guess = service;
+				guessed.back().detail =
+					text("guessed from ", is_plain_name(program) ? program : "a program");
+			}
+		has_silent_program |= !names_server;
+	}
+	std::erase_if(denials, [&](const Denial &each) {
+		const std::string &host = each.destination.host;
+		return lacks_port(each) && for_others.contains(host) && !for_web.contains(host) &&
+		       !has_silent_program;
+	});
+	std::ranges::move(guessed, std::back_inserter(denials));
+}
+
 } // namespace
 
 std::string Denial::subject() const
@@ -172,7 +259,7 @@ std::vector<Denial> denials_in(const Evidence &evidence, const CommandPolicy &po
 	const Json::Array rules = rules_in(policy.document()["source_groups"].items());
 	std::vector<Denial> denials;
 	for (const Json &finding : evidence.findings)
-		add_finding(finding, rules, denials);
+		add_finding(finding, policy, rules, denials);
 	for (const relay::Report &report : evidence.reports)
 		if (report.kind == relay::Report::Kind::refused) {
 			const std::string address = format_address(report.destination.address);
@@ -190,8 +277,9 @@ std::vector<Denial> denials_in(const Evidence &evidence, const CommandPolicy &po
 		const std::string &host = denial.destination.host;
 		return denial.is_lookup && (contacted.contains(host) || own_queries.contains(host));
 	});
+	guess_services(evidence, denials);
 	const auto key = [](const Denial &each) {
-		return std::tie(each.destination, each.cause, each.is_audited);
+		return std::tie(each.destination, each.cause, each.is_audited, each.guess);
 	};
 	std::ranges::stable_sort(denials, {}, key);
 	denials.erase(std::ranges::unique(denials, {}, key).begin(), denials.end());

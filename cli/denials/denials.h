@@ -1,6 +1,7 @@
 // Turns the appliance's findings and the relay's reports into the denials that concern the user.
 #pragma once
 
+#include "denials/command_lines.h"
 #include "denials/command_policy.h"
 #include "relay/relay.h"
 
@@ -15,6 +16,7 @@ struct Denial {
 	std::string address = {}, detail = {};
 	std::string cause = {}; // why no option helps, if that is known
 	std::optional<Destination> advice = {};
+	std::optional<Destination> guess = {}; // for a lookup: the service that a command line names
 
 	// Returns the host, with the port or the request that was denied.
 	[[nodiscard]] std::string subject() const;
@@ -25,6 +27,8 @@ struct Evidence {
 	std::vector<relay::Report> reports;
 	// Returns the names that the DNS proxy has resolved.
 	std::function<std::set<std::string>()> resolved_names;
+	// Returns those of the programs that have resolved a name. It is empty while the command runs.
+	std::function<std::vector<CommandLine>()> command_lines = {};
 };
 
 // Omits what a resolver asks on its own, such as a name with a search domain. The result is sorted.

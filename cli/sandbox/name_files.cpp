@@ -22,11 +22,6 @@ namespace {
 
 constexpr int retry_limit_ms = 256, keeper_nice = -15;
 
-std::string copy_of(const std::string &path)
-{
-	return sandbox::shared_directory + path.substr(path.rfind('/'));
-}
-
 // The mount would not follow a rename, so the file is written in place.
 Result<> write_readable(const std::string &path, const std::string &content)
 {
@@ -55,9 +50,11 @@ public:
 		path_ = std::filesystem::absolute(file.path, unused);
 		const std::filesystem::path real = canonical(path_, unused), directory = real.parent_path();
 		copy_ = text(sandbox::shared_directory, "/secret-", number, '/', real.filename().string());
-		const auto is_sticky = status(directory, unused).permissions() & std::filesystem::perms::sticky_bit;
-		hides_directory_ = is_sticky == std::filesystem::perms::none && !equivalent(directory, ".", unused) &&
-				   std::distance(std::filesystem::directory_iterator(directory, unused), {}) == 1;
+		const auto is_sticky =
+			status(directory, unused).permissions() & std::filesystem::perms::sticky_bit;
+		hides_directory_ =
+			is_sticky == std::filesystem::perms::none && !equivalent(directory, ".", unused) &&
+			std::distance(std::filesystem::directory_iterator(directory, unused), {}) == 1;
 	}
 
 	[[nodiscard]] Result<> write() const
@@ -130,15 +127,21 @@ Result<> start_keeper(const std::vector<StandIn> &stand_ins)
 
 } // namespace
 
+std::string copy_of(const std::string &path)
+{
+	return sandbox::shared_directory + path.substr(path.rfind('/'));
+}
+
 Result<> write_name_files(const relay::NameSettings &names, const std::string &proxy_host)
 {
 	const std::string proxy_line =
 		proxy_host.empty() ? "" : text(relay::gateway_address, ' ', proxy_host, '\n');
 	return write_readable(copy_of(relay::resolver_path),
-			  text("nameserver ", relay::gateway_address, '\n', names.resolvers.settings))
+			      text("nameserver ", relay::gateway_address, '\n', names.resolvers.settings))
 		.and_then([&] {
-			return write_readable(copy_of(relay::hosts_path),
-					  proxy_line + own_name_line(names.hosts) + names.hosts.local_lines);
+			return write_readable(copy_of(relay::hosts_path), proxy_line +
+										  own_name_line(names.hosts) +
+										  names.hosts.local_lines);
 		});
 }
 

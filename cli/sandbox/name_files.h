@@ -7,6 +7,9 @@
 
 namespace neuwerk::cli {
 
+// Returns where the command's version of /etc/resolv.conf or /etc/hosts is kept.
+[[nodiscard]] std::string copy_of(const std::string &path);
+
 // Creates or updates the files. `proxy_host` is a name that leads to the appliance, or empty.
 [[nodiscard]] Result<> write_name_files(const relay::NameSettings &names, const std::string &proxy_host);
 

@@ -7,6 +7,7 @@
 #include "relay/addresses.h"
 #include "sandbox/confined_command.h"
 #include "sandbox/layout.h"
+#include "sandbox/ssh_server.h"
 
 #include <sched.h>
 #include <sys/mount.h>
@@ -185,16 +186,26 @@ Result<int> Sandbox::run(const std::vector<std::string> &command, Variables vari
 		own.insert(settings_.proxy->variables.begin(), settings_.proxy->variables.end());
 	for (const auto &[name, value] : own)
 		variables[name] = value;
-	const auto prepare = [&] {
-		for (const auto &[name, value] : variables)
-			set_variable(name, value);
-		mount_trust_store(trust_variables_);
-		return enter_network(network_.command).and_then([&] {
-			return mount_name_files(settings_.hidden_files);
-		});
-	};
+	variables_ = std::move(variables);
+	lookups_.start(copy_of(relay::resolver_path));
 	return await_success("/ready").and_then(
-		[&] { return run_confined(command, caller_, prepare, tick); });
+		[&] { return run_confined(command, caller_, [&] { return prepare_command(); }, tick); });
+}
+
+Result<> Sandbox::prepare_command() const
+{
+	for (const auto &[name, value] : variables_)
+		set_variable(name, value);
+	mount_trust_store(trust_variables_);
+	return enter_network(network_.command).and_then([&] { return mount_name_files(settings_.hidden_files); });
+}
+
+std::vector<CommandLine> Sandbox::command_lines() const
+{
+	return with_ssh_servers(lookups_.programs(), caller_, [&](const CommandLine &line, const Step &prepare) {
+		return run_confined(
+			line, caller_, [&] { return prepare_command().and_then(prepare); }, [] {});
+	});
 }
 
 Result<Evidence> Sandbox::evidence_at(const std::string &path)
@@ -252,7 +263,10 @@ Result<Evidence> Sandbox::final_evidence(bool has_proxy_rules)
 	network_.drain();
 	if (has_proxy_rules || settings_.proxy)
 		std::this_thread::sleep_for(proxy_denial_delay);
-	return known.and_then([&] { return evidence_at(findings_path + "&fresh=true"); });
+	auto evidence = known.and_then([&] { return evidence_at(findings_path + "&fresh=true"); });
+	if (evidence)
+		evidence->command_lines = [this] { return command_lines(); };
+	return evidence;
 }
 
 Result<Json::Array> Sandbox::allowed_records()

@@ -3,6 +3,7 @@
 
 #include "denials/denials.h"
 #include "sandbox/company_proxy.h"
+#include "sandbox/lookup_watch.h"
 #include "sandbox/name_files.h"
 #include "sandbox/network.h"
 #include "sandbox/trust.h"
@@ -34,7 +35,8 @@ public:
 	[[nodiscard]] Result<> create_ca();
 	// Call it before run(), and after each change.
 	[[nodiscard]] Result<> show_names(const relay::NameSettings &names) const;
-	// Call it after the policy was applied. `variables` is the whole environment. Returns the wait status of the command.
+	// Call it after the policy was applied. `variables` is the whole environment. Returns the wait status
+	// of the command.
 	[[nodiscard]] Result<int> run(const std::vector<std::string> &command, Variables variables,
 				      const std::function<void()> &tick);
 
@@ -48,6 +50,8 @@ public:
 
 private:
 	[[nodiscard]] Result<> write_config() const;
+	[[nodiscard]] Result<> prepare_command() const;
+	[[nodiscard]] std::vector<CommandLine> command_lines() const;
 	[[nodiscard]] Result<> await_success(const std::string &path) const;
 	[[nodiscard]] Result<> await_marker(const std::string &path) const;
 	[[nodiscard]] Result<Evidence> evidence_at(const std::string &path);
@@ -59,7 +63,8 @@ private:
 	PidNamespace services_{false}; // The killed poller takes 50 ms to release its sockets.
 	SandboxNetwork network_;
 	pid_t daemon_ = 0;
-	Variables trust_variables_;
+	Variables trust_variables_, variables_;
+	LookupWatch lookups_;
 	Endpoint marker_;
 };
 

@@ -9,6 +9,7 @@ from pathlib import Path
 from lab import ipv6
 from lab.appliance import main
 from lab.dns_proxy import fresh_address
+from lab.hosts import APPLIANCE
 from lab.origins import Origin, server_context
 from workstation import WorkstationTest, offered
 
@@ -62,6 +63,37 @@ class Advice(WorkstationTest):
                 passed, summary = self.attempt(chosen, GRANTED)
                 self.assertEqual(passed, {*chosen} & {*GRANTED})
                 self.assertEqual(self.attempt(everything, GRANTED + offered(summary))[0], {*chosen, *GRANTED}, summary)
+
+    # GSA-TTS/agentic-coding-quickstart#402
+    def test_advice_for_a_denied_lookup_has_the_port_of_ssh(self):
+        for name, port in (("git", 22), ("ci", 2200), ("review", 2222), ("db", 5432)):
+            self.serve_echo(self.upstream.add(f"{name}.ssh.test"), port)
+        (self.folder / "ssh.conf").write_text("Host alias\nHostName review.ssh.test\nPort 2222\n")
+        (self.folder / "job.sh").write_text("""export GIT_SSH_COMMAND='ssh -v -F ssh.conf'
+            git ls-remote git@git.ssh.test:team/app.git; git ls-remote ssh://git@ci.ssh.test:2200/app.git; git ls-remote alias:app.git
+            python3 -c 'import socket; socket.create_connection((__import__("sys").argv[1][11:-4], 5432))' postgres://db.ssh.test/app &&
+                echo Connection established >&2""")
+        summary = self.run_words("--", "sh", "job.sh").stderr
+        self.assertEqual(offered(summary), ["ci.ssh.test:2200", "db.ssh.test:5432", "git.ssh.test:22", "review.ssh.test:2222"], summary)
+        self.assertIn("denied git.ssh.test (guessed from ssh): --allow", summary)
+        second = self.run_words(*(f"--allow={each}" for each in offered(summary)), "--", "sh", "job.sh").stderr
+        self.assertEqual((second.count("Connection established"), "neuwerkctl" in second), (4, False), second)
+
+    def test_no_option_is_offered_where_none_helps(self):
+        ipv6.ip(self.machine, "address add 172.16.9.9 dev lo")
+        self.upstream.add("own.wild.test", "172.16.9.9")
+        self.upstream.add("loop.wild.test", "127.0.0.1")
+        names = ["own.wild.test", "loop.wild.test", "app.localhost", "none.invalid"]
+        script = "curl -qs -m 20 own.wild.test loop.wild.test; dig +short app.localhost none.invalid"
+        summary = self.shell(script, "--allow", "*.wild.test").stderr
+        self.assertEqual(([name for name in names if f"denied {name}" not in summary], offered(summary)), ([], []), summary)
+        self.assertEqual(offered(self.shell("curl -qs -m 20 loop.wild.test", "--audit").stderr), [])
+
+    def test_advice_for_the_machine_works_with_an_allowed_name(self):
+        self.upstream.add("machine.origin.test", APPLIANCE)
+        self.addCleanup(Origin(self.machine, 80).close)
+        advice = offered(self.fetch(["machine.origin.test"], "--allow", "machine.origin.test")[1])
+        self.assertEqual(self.fetch(["machine.origin.test"], *(f"--allow={each}" for each in ["machine.origin.test", *advice])), ([0], ""))
 
 
 if __name__ == "__main__":
