@@ -17,7 +17,7 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <csignal>
-#include <fstream>
+#include <cstring>
 #include <thread>
 
 namespace neuwerk::cli {
@@ -50,6 +50,18 @@ Result<> open_tun(Fd &tun)
 	return call_result(tun ? ioctl(tun.get(), TUNSETIFF, &request) : -1, "open", path);
 }
 
+// A kernel without IPv6 lacks some of the files.
+Result<> apply_settings()
+{
+	for (const auto &[name, value] : network_settings) {
+		const std::string path = text("/proc/sys/net/", name);
+		const Fd file(open(path.c_str(), O_WRONLY | O_CLOEXEC));
+		if (file ? write(file.get(), value, std::strlen(value)) < 0 : errno != ENOENT)
+			return call_result(-1, "write", path);
+	}
+	return {};
+}
+
 Result<> create_network(Fd &made, Fd *tun)
 {
 	constexpr const char *path = "/proc/self/ns/net";
@@ -57,9 +69,8 @@ Result<> create_network(Fd &made, Fd *tun)
 	if (!own || unshare(CLONE_NEWNET) != 0)
 		return call_result(-1, "create", "a network namespace");
 	made = Fd(open(path, O_RDONLY | O_CLOEXEC));
-	for (const auto &[name, value] : network_settings)
-		std::ofstream(text("/proc/sys/net/", name)) << value;
-	Result<> opened = tun != nullptr ? open_tun(*tun) : Result<>();
+	Result<> opened =
+		apply_settings().and_then([&] { return tun != nullptr ? open_tun(*tun) : Result<>(); });
 	return enter_network(own).and_then([&] { return opened; });
 }
 

@@ -37,6 +37,8 @@ Result<> mount_private_files()
 	return run_steps(
 		{[] { return call_result(unshare(CLONE_NEWNS), "create", "a mount namespace"); },
 		 [] { return call_result(mount("", "/", "", MS_REC | MS_SLAVE, nullptr), "mount", "/"); },
+		 // In a container, /proc/sys is read-only, and the new network namespaces need settings.
+		 [] { return mount_empty("proc", "/proc", ""); },
 		 // The size is only a limit, but neuwerkd wants free space.
 		 [] { return mount_empty("tmpfs", sandbox::shared_directory, "mode=755,size=2g"); },
 		 [&] { return make_directories(pins); }, [] { return set_mode(appliance_directory, 0755); },
@@ -188,8 +190,10 @@ Result<int> Sandbox::run(const std::vector<std::string> &command, Variables vari
 		variables[name] = value;
 	variables_ = std::move(variables);
 	lookups_.start(copy_of(relay::resolver_path));
-	return await_success("/ready").and_then(
-		[&] { return run_confined(command, caller_, [&] { return prepare_command(); }, tick); });
+	return await_success("/ready").and_then([&] {
+		return run_confined(
+			command, caller_, [&] { return prepare_command(); }, tick);
+	});
 }
 
 Result<> Sandbox::prepare_command() const
@@ -197,15 +201,18 @@ Result<> Sandbox::prepare_command() const
 	for (const auto &[name, value] : variables_)
 		set_variable(name, value);
 	mount_trust_store(trust_variables_);
-	return enter_network(network_.command).and_then([&] { return mount_name_files(settings_.hidden_files); });
+	return enter_network(network_.command).and_then([&] {
+		return mount_name_files(settings_.hidden_files);
+	});
 }
 
 std::vector<CommandLine> Sandbox::command_lines() const
 {
-	return with_ssh_servers(lookups_.programs(), caller_, [&](const CommandLine &line, const Step &prepare) {
-		return run_confined(
-			line, caller_, [&] { return prepare_command().and_then(prepare); }, [] {});
-	});
+	return with_ssh_servers(
+		lookups_.programs(), caller_, [&](const CommandLine &line, const Step &prepare) {
+			return run_confined(
+				line, caller_, [&] { return prepare_command().and_then(prepare); }, [] {});
+		});
 }
 
 Result<Evidence> Sandbox::evidence_at(const std::string &path)

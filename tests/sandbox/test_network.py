@@ -54,6 +54,11 @@ class Network(WorkstationTest):
         others = [NAME, FAR, f"https://{OTHER_NAME}", f"--connect-to ::{self.address}: https://{OTHER_NAME}"]
         self.assertEqual(self.fetch(used + others, "--policy", "learned.yaml")[0], [0, 0, CANNOT_CONNECT, CANNOT_CONNECT, 6, 35])
 
+    def test_it_works_where_the_settings_of_the_kernel_are_read_only(self):
+        like_container = "mount -n --bind -o ro /proc/sys /proc/sys; mount -n -o remount,bind,ro /sys"
+        codes, summary = self.fetch([f"https://{NAME}", FAR], "--allow", NAME, before=like_container)
+        self.assertEqual((codes, offered(summary)), ([0, CANNOT_CONNECT], [f"{FAR}:80"]), summary)
+
     def test_a_resolver_on_loopback_serves_and_its_sockets_are_hidden(self):
         self.start_resolver(self.machine, "127.0.0.53", {NAME: self.address})
         like_resolved = """mkdir -p /run/etc /run/systemd/resolve /run/nscd /run/dbus; touch /run/nscd/socket /run/dbus/socket
