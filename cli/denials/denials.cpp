@@ -15,6 +15,7 @@ namespace {
 
 constexpr std::size_t path_cut_bytes = 256;     // A finding keeps no more of a path.
 constexpr std::size_t guess_limit_count = 1000; // denied lookups
+constexpr std::string_view no_server_name = "no_server_name";
 constexpr std::array metadata_names{"metadata.google.internal", "metadata.goog",
 				    "instance-data.ec2.internal"};
 
@@ -88,6 +89,8 @@ std::string cause_in(const Json &finding, const std::string &host)
 {
 	std::string reason = finding["reason"].text();
 	const std::string group = finding["source_group"].text();
+	if (reason == no_server_name) // The address can be allowed.
+		return {};
 	if (!reason.empty() && reason != "policy")
 		return reason;
 	if (!parse_address(host) && !hosts::parse_name(host))
@@ -134,9 +137,11 @@ void add_finding(const Json &finding, const CommandPolicy &policy, const Json::A
 		      .address = finding["dst_ip"].text(),
 		      .detail = reason.empty() || reason == "policy" ? "" : finding["detail"].text(),
 		      .cause = cause_in(finding, host)};
+	if (reason == no_server_name)
+		denial.detail = "TLS without a server name";
 	if (!denial.is_lookup)
-		denial.destination =
-			destination_at(host, finding["proto"].number(), finding["dst_port"].number());
+		denial.destination = destination_at(reason == no_server_name ? denial.address : host,
+						    finding["proto"].number(), finding["dst_port"].number());
 	if (denial.cause.empty())
 		denial.cause = closed_cause_of(denial.destination);
 	if (denial.cause.empty() && has_protected_address(finding, policy))

@@ -56,13 +56,13 @@ class RealClients(WorkstationTest):
         output = terminal.ask(f"./install.sh '{suffix}'")
         self.assertEqual(output.split(), CLIENTS, output)
 
-    def compare(self, suffix=DOMAIN, variables="", change=lambda _terminals: None):
+    def compare(self, variables="", change=lambda _terminals: None):
         before = f"{OWN_ETC}; {TRUST} {variables}"
-        inside = self.terminal(*allowing(FILES, f"git{suffix}:22", *(name + suffix for name in SHORT_NAMES)), before=before)
+        inside = self.terminal(*allowing(FILES, f"{GIT}:22", *HOSTS), before=before)
         terminals = [self.terminal_outside(before=before), inside]
         change(terminals)
         for terminal in terminals:
-            self.install(terminal, suffix)
+            self.install(terminal)
         self.assertEqual(inside.finish(), "")
 
     def test_names_in_the_hosts_file(self):
@@ -74,7 +74,14 @@ class RealClients(WorkstationTest):
     def test_search_domains(self):
         self.start_resolver(self.machine, "127.0.0.53", dict.fromkeys(HOSTS, FAR))
         (self.etc / "resolv.conf").write_text("nameserver 127.0.0.53\nsearch first.test origin.test\noptions ndots:5\n")
-        self.compare(suffix="")
+        allowed, before = allowing(FILES, "git:22", *SHORT_NAMES), f"{OWN_ETC}; {TRUST}"
+        self.install(self.terminal_outside(before=before), "")
+        terminal = self.terminal(*allowed, before=before)
+        self.assertRegex(terminal.ask("./install.sh ''"), r"(?s)^pip\s+uv\s+npm\s+git-https\s+git-ssh\s+go\s.*Could not transfer artifact.*apt\s*$")
+        self.assertEqual(offered(terminal.finish()), [f"{FAR}:443"])  # Java sends no server name for a name without a dot.
+        terminal = self.terminal(*allowed, *allowing(f"{FAR}:443"), before=before)
+        self.install(terminal, "")
+        self.assertEqual(terminal.finish(), "")
 
     def test_a_resolver_and_servers_with_ipv6_only(self):
         self.start_resolver(self.internet, ipv6.FAR, dict.fromkeys(HOSTS, ipv6.FAR))
