@@ -193,14 +193,15 @@ KeyEdits convert_from_language_1(Node &document, const model::Policy &policy)
 		const model::Rule &rule = policy.source_groups[group].rules[index];
 		ObjectEditor editor{node, edits, {{group, index}}};
 		std::optional<model::Rule> loose;
-		if (rule.match.dns_hostname && !has_binding && !find(node, "match_dns_binding")) {
-			editor.set("match_dns_binding", Node::of_text("loose"));
+		if (rule.match.dns_hostname && !has_binding && !find(node, "match_dns_binding"))
 			loose.emplace(rule).strict_dns_binding = false;
-		}
+		// The keys that language 1 lacks come first, where they also return to after their removal.
 		if (only_reports(policy.source_groups[group], rule) && !rule.match.is_internal)
 			editor.set("allow_in_audit", Node::of_boolean(true));
 		if (needs_private_answers(loose ? *loose : rule, wildcard_sets))
 			editor.set("allow_private_answers", Node::of_boolean(true));
+		if (loose)
+			editor.set("match_dns_binding", Node::of_text("loose"));
 		if (allows_any_server(loose ? *loose : rule))
 			editor.set(
 				"dst_cidrs",

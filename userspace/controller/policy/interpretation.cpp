@@ -1,6 +1,7 @@
 // Reads a document in both versions of the language where the current revision is from the older one.
 #include "controller/policy/interpretation.h"
 
+#include "base/json_fields.h"
 #include "base/syntax_fault.h"
 #include "base/text.h"
 #include "policy/conversion.h"
@@ -54,6 +55,16 @@ bool has_converted_rule(const model::Policy &policy)
 	});
 }
 
+// Language 1 stored two settings that are now defaults. The order of keys does not count.
+std::optional<boost::json::object> without_defaults(std::string_view document)
+{
+	auto root = json_fields::object_of(document);
+	for (const auto &[key, value] : {std::pair("match_dns_binding", "strict"), {"dns_order", "packet"}})
+		if (root && json_fields::text_member(*root, key) == value)
+			root->erase(key);
+	return root;
+}
+
 // The node that stored the revision may have had either policy.dns_binding.
 std::optional<policy::Accepted> unchanged_reading(const Submitted &submitted, const Converted &current)
 {
@@ -69,6 +80,9 @@ std::optional<policy::Accepted> unchanged_reading(const Submitted &submitted, co
 		    has_converted_rule(accepted->policy) == has_converted_rule(current.policy))
 			found = std::move(*accepted);
 	}
+	if (const auto keys = found ? without_defaults(found->stored) : std::nullopt;
+	    keys && keys == without_defaults(current.document))
+		found->stored = current.document;
 	return found;
 }
 
