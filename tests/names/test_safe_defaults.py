@@ -6,7 +6,7 @@ import re
 from lab import ipv6
 from lab.appliance import eventually, main, rule
 from lab.hosts import FAR
-from lab.service import HTTP, HTTPS, HTTPS12, document, intercept, tls_rule
+from lab.service import HTTP, HTTPS, HTTPS12, document, intercept
 from lab.shared_sites import SharedSitesTest, Visit, resolves
 
 ACTIONS = ("deny", "reject")
@@ -31,6 +31,10 @@ def denies_of(sites):
 
 def audited(kind, sites, action="deny", **more):
     return rule(f"{kind}-{next(_numbers)}", action, **denies_of(sites)[kind]) | {"mode": "audit", **more}
+
+
+def by_server_name(sites):
+    return rule("sni", "allow", proto="tcp", dst_ports=[HTTPS, HTTPS12], tls={"sni": names_of(sites)})
 
 
 def visits(sites, port=HTTPS):
@@ -121,7 +125,7 @@ class Defaults(SharedSitesTest):
     def test_a_write_with_a_misleading_rule_is_refused_and_names_the_alternatives(self):
         site = self.sites()[0]
         revision = self.enforce()
-        for misleading, offers in ((tls_rule("sni", sni=[site.name]), ("hosts", "dst_cidrs")),
+        for misleading, offers in ((by_server_name([site]), ("hosts", "dst_cidrs")),
                                    (intercept("header", "deny", request={"headers": {"deny_present": ["x-debug"]}}), ("require_present", "require_absent"))):
             for words, content in ((("apply",), document(misleading)), (("validate",), document(misleading)), (("rule", "set", "apps", misleading["id"]), misleading)):
                 with self.subTest(misleading["id"], command=words[0]):
@@ -141,7 +145,7 @@ class FirstPolicyFile(SharedSitesTest):
     def test_a_node_without_a_policy_loads_misleading_rules_and_they_allow_nothing(self):
         by_sni, by_name = self.sites(), self.sites()
         appliance, path = self.appliance, self.folder / "first.json"
-        path.write_text(json.dumps(document(tls_rule("sni", sni=names_of(by_sni)),
+        path.write_text(json.dumps(document(by_server_name(by_sni),
                                             intercept("header", "deny", [HTTPS12], request={"headers": {"deny_present": ["x-debug"]}}),
                                             rule("web", "allow", hosts=names_of(by_name), dst_ports=[HTTP]))))
         appliance.config["policy"]["file"] = str(path)
