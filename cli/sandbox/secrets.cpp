@@ -80,7 +80,15 @@ Result<RunSecrets> RunSecrets::read(const Caller &caller, const RunOptions &opti
 	RunSecrets secrets(caller);
 	secrets.files_ = options.secret_files;
 	for (const auto &[variable, wanted] : options.secrets) {
-		const auto value = secrets.read_value(variable);
+		auto value = secrets.read_value(variable);
+		if (!value && value.error().kind == ErrorKind::forbidden) {
+			if (geteuid() != 0)
+				continue; // The process that sudo starts decides.
+			if (caller.check_out_of_reach(secrets.files_.at(variable))) {
+				secrets.read_as_root_.insert(variable);
+				value = secrets.read_value(variable);
+			}
+		}
 		if (!value)
 			return tl::unexpected(value.error());
 		Injection &injection = secrets.injections.emplace_back(wanted);
@@ -110,15 +118,18 @@ Result<std::string> RunSecrets::read_value(const std::string &variable) const
 				 is_after_sudo ? "; sudo removes variables, so start run without sudo" : ""));
 	}
 	std::string value;
-	const auto done = caller_.with_file_access([&] {
+	const auto read_file = [&] {
 		return read_regular_file(file->second).map([&](const std::string &content) {
 			value = trimmed(std::string_view(content));
 		});
-	});
+	};
+	const auto done =
+		read_as_root_.contains(variable) ? read_file() : caller_.with_file_access(read_file);
 	if (done && !value.empty())
 		return value;
-	return fail(ErrorKind::invalid_argument, text("--secret-file ", variable, ": ",
-						      done ? file->second + " is empty" : done.error().what));
+	return fail(done ? ErrorKind::invalid_argument : done.error().kind,
+		    text("--secret-file ", variable, ": ",
+			 done ? file->second + " is empty" : done.error().what));
 }
 
 void RunSecrets::mask(std::string_view value, const std::string &placeholder)

@@ -38,6 +38,8 @@ private:
 	Variables values_, files_;                               // by variable
 	std::vector<std::pair<std::string, std::string>> masks_; // values with their placeholders
 	std::set<std::string> failing_;                          // variables
+	// The variables whose file the caller can neither read nor replace by a link to another one.
+	std::set<std::string> read_as_root_;
 };
 
 } // namespace neuwerk::cli

@@ -3,6 +3,7 @@ import os
 import re
 
 from lab.appliance import eventually, main
+from lab.guest_site import scratch
 from lab.injection import VALUE
 from lab.origins import Origin, server_context
 from lab.service import NAME, OTHER_NAME
@@ -67,6 +68,19 @@ class Secrets(WorkstationTest):
             self.assertEqual(self.sent(terminal), "made-up-renamed")
         path.with_suffix(".new").write_text(VALUE)
         self.assertEqual(terminal.ask("ls alone"), "token")
+
+    def test_a_token_that_only_root_can_read_is_followed_unless_the_command_could_redirect_its_path(self):
+        protected = self.enterContext(scratch())
+        protected.chmod(0o755)
+        (path := protected / "token").touch(0o600)
+        path.write_text(VALUE)
+        terminal = self.terminal(*SECRET, "--secret-file", f"TOKEN={path}")
+        self.assertEqual(self.sent(terminal), VALUE)
+        path.write_text("made-up-renewed")
+        eventually(lambda: self.sent(terminal) == "made-up-renewed", "the server gets the new token")
+        (self.folder / "link").symlink_to(path)
+        done = self.run_words(*SECRET, "--secret-file", "TOKEN=link", "--", "true")
+        self.assertEqual((done.returncode, "Permission denied" in done.stderr), (125, True), done.stderr)
 
     def test_a_mistake_is_reported_without_the_value(self):
         (self.folder / "of-root").write_text(VALUE)
