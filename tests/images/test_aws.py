@@ -23,7 +23,7 @@ from lab.policy_server import Reply, Request, serve
 from lab.tofu import Tofu, needs_tofu
 from lab.vpc import NETWORK, RESOLVER, Vpc, router_of
 
-INTERFACE, TAP, MAC, API_NAME = "ens5", "to-guest", qemu.mac_of(1, 0), "api.cloud.test"
+INTERFACE, TAP, MAC, API_NAME = "ens5", "to-guest", qemu.mac_of(1, 0), "cloud-api"  # moto takes the first of several labels for a bucket.
 
 
 def answer_with_file(folder: Path, request: Request) -> Reply:
