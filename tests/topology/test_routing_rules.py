@@ -142,6 +142,8 @@ class Generic(RoutingTest):
         self.add("rule add priority 0 iif inside table main")
         self.await_check("routing", "`0: from all iif inside lookup main` precedes Neuwerk's: give it a higher number", is_ready=False)
         self.doCleanups()
+        # The kernel numbers a new rule just below the second one, so Neuwerk's must have left priority 0.
+        eventually(lambda: len(self.gate.run("ip", "rule", "show", "priority", "0").stdout.splitlines()) == 1, "only the local table has priority 0")
         self.add("rule add iif guest table 201")
         self.addCleanup(self.gate.run, "sysctl", "-w", "net.ipv4.conf.backup.rp_filter=0")
         self.gate.run("sysctl", "-w", "net.ipv4.conf.backup.rp_filter=1", check=True)
