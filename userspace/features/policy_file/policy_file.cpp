@@ -34,9 +34,10 @@ Result<std::string> stored_form(const std::string &file, const PolicyConfig &con
 					  config.default_allow ? model::Action::allow : model::Action::deny,
 				  .binds_strictly = config.binds_strictly,
 				  .conversion = policy::Conversion::disable_misleading};
-	return interpret(file, policy::syntax_of(file), terms, record, nullptr).map([&](Interpreted &&read) {
-		return read.is_unchanged ? record.document : std::move(read.stored);
-	});
+	return interpret(file, policy::syntax_of(file), terms, record, nullptr)
+		.map([&](const Interpreted &read) {
+			return read.is_unchanged ? record.document : read.stored;
+		});
 }
 
 bool is_text_of(const std::string &file, const PolicyConfig &config, const PolicyRecord &record)
