@@ -120,15 +120,16 @@ bool GrantIndex::adopt(const Grant &grant, std::int64_t now_s)
 GrantIndex::Handover GrantIndex::begin_handover()
 {
 	is_handing_over_ = true;
-	Handover all{policy_, {}, table_.use_count, eviction_.evicted_count};
+	Handover all{policy_, {}, table_.use_count, eviction_.evicted_count, FillLevel::after_eviction};
 	table_.for_each([&](const Host &host) { all.hosts.push_back(host.clone()); });
 	return all;
 }
 
+// These hosts were just answered, so they may use the space that the others have left.
 GrantIndex::Handover GrantIndex::end_handover()
 {
 	is_handing_over_ = false;
-	Handover rest{policy_, {}, table_.use_count, eviction_.evicted_count};
+	Handover rest{policy_, {}, table_.use_count, eviction_.evicted_count, FillLevel::full};
 	for (const auto &[group, name] : std::exchange(changed_, {}))
 		if (const Host *host = table_.find(group, name))
 			rest.hosts.push_back(host->clone());
@@ -163,9 +164,8 @@ bool GrantIndex::take_over(const Handover &before, const std::vector<Contact> *c
 						  std::back_inserter(groups));
 			for (const model::GroupNumber group : groups)
 				if (group != same)
-					has_all &=
-						(contacts || !table_.is_filled(FillLevel::after_eviction)) &&
-						carry(old, group, true, contacts);
+					has_all &= (contacts || !table_.is_filled(before.limit)) &&
+						   carry(old, group, true, contacts);
 		}
 	return has_all;
 }

@@ -30,6 +30,7 @@ public:
 		std::shared_ptr<const GrantPolicy> policy;
 		std::vector<Host::Pointer> hosts;
 		std::uint64_t use_count, evicted_count;
+		FillLevel limit; // for the hosts that move to another group
 	};
 	[[nodiscard]] Handover begin_handover();
 	[[nodiscard]] Handover end_handover();

@@ -84,9 +84,12 @@ Result<> Grants::swap_policy(GrantPolicy policy, const std::function<Result<>()>
 	std::unique_lock lock(mutex_);
 	if (index_) {
 		{
-			const GrantIndex::Handover all = index_->begin_handover();
+			GrantIndex::Handover all = index_->begin_handover();
 			lock.unlock();
-			if (!index->take_over(all)) { // Begin again, with the grants that are in use.
+			if (!index->take_over(
+				    all)) { // Begin again: first the grants in use, then the newest.
+				std::ranges::sort(all.hosts, std::greater(),
+						  [](const Host::Pointer &host) { return host->last_use; });
 				const std::vector<Contact> contacts = options_.open_contacts({});
 				index = std::make_unique<GrantIndex>(shared, options_, *refresher_);
 				index->take_over(all, &contacts);

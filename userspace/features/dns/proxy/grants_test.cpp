@@ -172,6 +172,25 @@ TEST_CASE("a group that fills the table evicts its own oldest grants, and loses 
 	CHECK(world.grants.counts().carried + world.grants.counts().evicted == count + 3);
 }
 
+TEST_CASE("a renamed group with a full table keeps its newest grants, also those from during the change")
+{
+	World world;
+	std::uint32_t count = 0;
+	const auto grant_next = [&] {
+		const std::uint32_t number = count++;
+		return grant(world, text('h', number, ".example"), ipv4(0x64800000 + number), 0);
+	};
+	while (count < 240'000 && grant_next()) {
+	}
+	world.after_flows = [&] { CHECK(grant_next()); };
+	world.enforce(group(allow("example"), "renamed"));
+	REQUIRE(count == 240'001);
+	CHECK_FALSE(world.is_granted(ipv4(0x64800000)));
+	while (count > 0 && world.is_granted(ipv4(0x64800000 + count - 1)))
+		count--;
+	CHECK(count < 20'000);
+}
+
 TEST_CASE("a name with one address takes less than 200 bytes, also after a restart" *
 	  doctest::skip(secure_getenv("NW_SANITIZED") != nullptr))
 {
