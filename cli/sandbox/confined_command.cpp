@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <csignal>
 #include <filesystem>
@@ -40,14 +41,62 @@ Result<> hide_sockets()
 	return mount_empty("tmpfs", sandbox::appliance_directory, "mode=555");
 }
 
-int forward_signals(pid_t child, const sigset_t &signals, const std::function<void()> &tick)
+// Tells a signal to the whole process group from one to this process, which look the same. sudo relays Ctrl-C
+// to the group, so the command has it already. A helper in the group gets only that kind.
+class GroupSignals {
+public:
+	// The signals must be blocked. Without a helper, no signal counts as one to the group.
+	GroupSignals()
+	{
+		std::array<int, 2> ends{};
+		if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0)
+			return;
+		socket_ = Fd(ends[0]);
+		const Fd other(ends[1]);
+		constexpr timeval answer_timeout{2, 0};
+		setsockopt(socket_.get(), SOL_SOCKET, SO_RCVTIMEO, &answer_timeout, sizeof answer_timeout);
+		(void)start_helper(
+			{other.get()}, [&] { answer(other); }, true);
+	}
+
+	// Call it once for each signal that this process gets.
+	bool has(int number)
+	{
+		bool has_come = false;
+		if (send(socket_.get(), &number, sizeof number, MSG_NOSIGNAL) <= 0 ||
+		    recv(socket_.get(), &has_come, sizeof has_come, 0) <= 0)
+			socket_.reset();
+		return has_come;
+	}
+
+private:
+	static void answer(const Fd &socket)
+	{
+		constexpr timespec delivery_time{
+			0, 10'000'000}; // The kernel signals one member after the other.
+		for (int number = 0; recv(socket.get(), &number, sizeof number, 0) > 0;) {
+			sigset_t wanted{};
+			sigaddset(&wanted, number);
+			const bool has_come = sigtimedwait(&wanted, nullptr, &delivery_time) == number;
+			(void)send(socket.get(), &has_come, sizeof has_come, MSG_NOSIGNAL);
+		}
+	}
+
+	Fd socket_;
+};
+
+int forward_signals(pid_t child, const sigset_t &signals, GroupSignals &of_group,
+		    const std::function<void()> &tick)
 {
+	const auto has_reached_child = [&](int number) {
+		return number != SIGCHLD && of_group.has(number) && getpgid(child) == getpgrp();
+	};
 	constexpr timespec period{0, std::chrono::nanoseconds(tick_period).count()};
 	int status = 0;
 	while (waitpid(child, &status, WNOHANG) == 0)
 		if (siginfo_t info{}; sigtimedwait(&signals, &info, &period) < 0)
 			tick();
-		else if (is_for_child(info.si_signo, info.si_code))
+		else if (!has_reached_child(info.si_signo) && is_for_child(info.si_signo, info.si_code))
 			kill(child, info.si_signo);
 	return status;
 }
@@ -75,6 +124,7 @@ Result<int> run_confined(const std::vector<std::string> &command, const Caller &
 {
 	sigset_t before{};
 	const sigset_t signals = block_forwarded_signals(before);
+	GroupSignals of_group;
 	PidNamespace processes;
 	const auto child = processes.spawn([&] {
 		pthread_sigmask(SIG_SETMASK, &before, nullptr);
@@ -86,7 +136,7 @@ Result<int> run_confined(const std::vector<std::string> &command, const Caller &
 	return child.map([&](pid_t pid) {
 		(void)std::signal(SIGPIPE, SIG_IGN); // A closed standard error must not end the command.
 		(void)std::signal(SIGTTOU, SIG_IGN);
-		const int status = forward_signals(pid, signals, tick);
+		const int status = forward_signals(pid, signals, of_group, tick);
 		// A shell takes the terminal, and cannot give it back to a group outside its PID namespace.
 		if (tcgetpgrp(STDIN_FILENO) == pid)
 			tcsetpgrp(STDIN_FILENO, getpgrp());

@@ -73,7 +73,7 @@ void execute(std::vector<std::string> words)
 	_exit(error == ENOENT ? exit_no_program : exit_not_executable);
 }
 
-Result<> start_helper(std::vector<int> kept, const std::function<void()> &body)
+Result<> start_helper(std::vector<int> kept, const std::function<void()> &body, bool stays_in_group)
 {
 	const pid_t parent = getpid(), child = fork();
 	if (child != 0)
@@ -86,7 +86,8 @@ Result<> start_helper(std::vector<int> kept, const std::function<void()> &body)
 		first = static_cast<unsigned>(each) + 1;
 	}
 	close_range(first, ~0U, 0);
-	setsid();
+	if (!stays_in_group)
+		setsid();
 	if (prctl(PR_SET_PDEATHSIG, static_cast<unsigned long>(SIGKILL)) == 0 && getppid() == parent)
 		body();
 	_exit(0);

@@ -30,9 +30,10 @@ void set_variable(const std::string &name, const std::string &value);
 // Replaces this process, or exits with a message.
 [[noreturn]] void execute(std::vector<std::string> words);
 
-// Runs `body` in a child that ends with this process. The child has no terminal, and only the descriptors
-// `kept`.
-[[nodiscard]] Result<> start_helper(std::vector<int> kept, const std::function<void()> &body);
+// Runs `body` in a child that ends with this process. The child has only the descriptors `kept`. It has no
+// terminal unless it stays in this process group.
+[[nodiscard]] Result<> start_helper(std::vector<int> kept, const std::function<void()> &body,
+				    bool stays_in_group = false);
 
 // The kernel kills its processes when this object or this process ends, also after SIGKILL.
 class PidNamespace {

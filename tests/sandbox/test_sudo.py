@@ -67,6 +67,17 @@ class Sudo(WorkstationTest):
         child.kill()
         eventually(lambda: not any(map(is_running, started)), "all processes end")
 
+    def test_a_signal_to_the_process_group_as_sudo_sends_it_arrives_once(self):
+        script = "trap 'echo first' USR1; trap 'echo second' USR2; echo started; while :; do read line; done"
+        child = self.spawn(["setsid", *self.words("--", "sh", "-c", script)])
+        self.assertEqual(child.stdout.readline(), "started\n")
+        child.send_signal(signal.SIGSTOP)  # A copy that came sooner would merge with the original.
+        os.killpg(child.pid, signal.SIGUSR1)
+        self.assertEqual(child.stdout.readline(), "first\n")
+        child.send_signal(signal.SIGCONT)
+        child.send_signal(signal.SIGUSR2)
+        self.assertEqual(child.stdout.readline(), "second\n")
+
     def test_it_has_a_terminal_that_interrupts_it_once(self):
         keyboard, terminal = (self.enterContext(open(fd, "wb", 0)) for fd in os.openpty())  # noqa: SIM115
         script = "trap 'echo interrupted' INT; [ -t 0 ] && echo started; until read line; do :; done; echo $line"
