@@ -27,6 +27,7 @@ nw_bpf_object(xdp_capture neuwerk.bpf.c -DNW_CAPTURES)
 nw_bpf_object(tc_capture generic.bpf.c -DNW_CAPTURES)
 nw_bpf_object(steer steer.bpf.c)
 nw_bpf_object(hold_syn hold_syn.bpf.c)
+nw_bpf_object(host_requests host_requests.bpf.c)
 nw_bpf_object(geneve geneve.bpf.c)
 # Only the tests use these two. The barriers of arm64 need more stack space.
 nw_bpf_object(xdp_arm64 neuwerk.bpf.c)
@@ -39,7 +40,7 @@ endif()
 
 # The object's bytes and its typed read-only data, for the one adapter that loads it.
 find_program(NW_BPFTOOL bpftool REQUIRED) # It is in /usr/sbin, which only root has in PATH.
-foreach(name neuwerk generic xdp_capture tc_capture steer hold_syn geneve)
+foreach(name neuwerk generic xdp_capture tc_capture steer hold_syn host_requests geneve)
 	set(base ${CMAKE_BINARY_DIR}/bpf/${name})
 	add_custom_command(
 		OUTPUT ${base}.skel.h

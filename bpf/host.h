@@ -14,7 +14,8 @@
 //  2. An echo reply passes. The kernel gives it to the socket of the request, and sends no response.
 //  3. An ICMP error is treated like a reply to the packet that it quotes.
 //  4. TCP other than a bare SYN needs a connection with exactly this tuple.
-//  5. UDP needs a socket that is connected to this remote, or a configuration that admits the reply.
+//  5. UDP needs a socket that is connected to this remote or has sent to it, or a configuration that admits
+//     the reply.
 NW_ENV_CALL bool nw_answers_host(const struct nw_passage *passage)
 {
 	const struct nw_packet *packet = &passage->packet;
@@ -35,8 +36,9 @@ NW_ENV_CALL bool nw_answers_host(const struct nw_passage *passage)
 	enum nw_host_socket socket = nw_env_host_socket(passage->context, &answer);
 	if (socket != NW_HOST_SOCKET_OPEN || !nw_is_for_ephemeral_udp(&answer))
 		return socket >= NW_HOST_SOCKET_CONNECTED;
-	return nw_is_awaited(&answer) || nw_matches_host_rule(&answer, NW_PROTOCOL_UDP, answer.source_port_be,
-							      passage->port->side, NW_HOST_REPLY);
+	return nw_env_is_requested(&answer) || nw_is_awaited(&answer) ||
+	       nw_matches_host_rule(&answer, NW_PROTOCOL_UDP, answer.source_port_be, passage->port->side,
+				    NW_HOST_REPLY);
 }
 
 // Admits a packet to this host if it is for a configured service or is a reply. Returns NW_UNDECIDED if the

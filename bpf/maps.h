@@ -15,6 +15,7 @@
 #include "abi/frame_ring.h"
 #include "abi/gateway.h"
 #include "abi/grant.h"
+#include "abi/host_request.h"
 #include "abi/host_rules.h"
 #include "abi/ipv6.h"
 #include "abi/nat.h"
@@ -74,6 +75,8 @@ struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __
 	 __type(key, __u32); __type(value, struct nw_address); } ipv6_neighbours SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __uint(max_entries, 1);
 	 __type(key, __u32); __type(value, struct nw_host_rules); } host_rules SEC(".maps");
+struct { __uint(type, BPF_MAP_TYPE_LRU_HASH); __uint(max_entries, NW_HOST_REQUEST_LIMIT);
+	 __type(key, struct nw_host_request); __type(value, __u64); } host_requests SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __uint(max_entries, 2);
 	 __type(key, __u32); __type(value, struct nw_gateway_policy); } gateway_policy SEC(".maps");
 struct { __uint(type, BPF_MAP_TYPE_ARRAY); __uint(map_flags, BPF_F_MMAPABLE); __uint(max_entries, 1);
@@ -350,6 +353,17 @@ NW_ENV enum nw_host_socket nw_env_host_socket(void *context, const struct nw_tup
 		return nw_tcp_socket(context, &wanted, bytes);
 	return tuple->protocol == NW_PROTOCOL_UDP ? nw_udp_socket(context, &wanted, bytes)
 						  : NW_HOST_SOCKET_NONE;
+}
+
+// Whether an unconnected UDP socket of this host has recently sent to the source of this tuple.
+NW_ENV_GLOBAL int nw_env_is_requested(const struct nw_tuple *tuple)
+{
+	if (!tuple)
+		return false;
+	const struct nw_host_request request = {tuple->source, tuple->source_port_be,
+						tuple->destination_port_be};
+	const __u64 *until_ns = bpf_map_lookup_elem(&host_requests, &request);
+	return until_ns && bpf_ktime_get_ns() < *until_ns;
 }
 
 #if NW_IS_TC

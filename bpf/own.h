@@ -40,12 +40,15 @@ NW_ENV_GLOBAL int nw_matches_host_rule(const struct nw_tuple *tuple, __u32 proto
 	return false;
 }
 
-// Whether the packet is UDP to a port that the kernel chooses for a socket. No service has such a port.
+// Whether the kernel chooses this port for sockets. No service has such a port.
+NW_STEP bool nw_is_host_port(__u32 port)
+{
+	return port >= NW_HOST_PORT_FIRST && port < NW_HOST_PORT_FIRST + NW_HOST_PORT_COUNT;
+}
+
 NW_STEP bool nw_is_for_ephemeral_udp(const struct nw_tuple *tuple)
 {
-	__u32 port = NW_HOST16(tuple->destination_port_be);
-	return tuple->protocol == NW_PROTOCOL_UDP && port >= NW_HOST_PORT_FIRST &&
-	       port < NW_HOST_PORT_FIRST + NW_HOST_PORT_COUNT;
+	return tuple->protocol == NW_PROTOCOL_UDP && nw_is_host_port(NW_HOST16(tuple->destination_port_be));
 }
 
 // Whether `config` admits UDP from this remote port to unconnected sockets.

@@ -72,7 +72,7 @@ class OwnTraffic(LiveTest):
 
     @classmethod
     def make(cls):
-        return Appliance("own", host_services=[{"proto": "udp", "from_port": 123}])
+        return Appliance("own", host_services=[{"proto": "udp", "from_port": 319}])
 
     def test_tcp_of_the_host_and_of_clients_to_one_server_do_not_meet(self):
         server = TcpServer(self.appliance.internet, 80, answer_lines)
@@ -118,10 +118,23 @@ class OwnTraffic(LiveTest):
             self.assertEqual(ask_udp(client, (FAR, 53), "name")[0], APPLIANCE)
         with self.appliance.gate.socket(socket.SOCK_DGRAM) as clock:  # as systemd-timesyncd: it never connects
             self.assertIn(ask_udp(clock, (FAR, 123), "time")[1], HOST_PORTS)
-            clock.settimeout(0.3)
-            clock.sendto(b"name", (FAR, 53))
-            self.assertRaises(TimeoutError, clock.recv, 100)
         self.assertEqual(self.appliance.gate.run("ping", "-c", "1", "-W", "5", FAR).returncode, 0)
+
+    def test_an_unconnected_socket_hears_only_the_servers_that_it_asked_and_the_configured_port(self):
+        gate, internet = self.appliance.gate, self.appliance.internet
+        asking, listening = (self.enterContext(gate.socket(socket.SOCK_DGRAM)) for _ in range(2))
+        asked, other, configured = (self.enterContext(internet.socket(socket.SOCK_DGRAM)) for _ in range(3))
+        for each, address in ((asking, ("", 0)), (listening, ("", 0)), (asked, (FAR, 123)), (other, (FAR, 124)), (configured, (FAR, 319))):
+            each.bind(address)
+            each.settimeout(5)
+        asking.sendto(b"request", (FAR, 123))
+        with self.appliance.client.socket(socket.SOCK_DGRAM) as stranger:  # The same port in another namespace asks for nothing.
+            stranger.bind(listening.getsockname())
+            stranger.sendto(b"request", (FAR, 124))
+        for receiver, expected in ((asking, [b"asked", b"configured"]), (listening, [b"configured"])):
+            for sender, words in ((other, b"other"), (asked, b"asked"), (configured, b"configured")):
+                sender.sendto(words, (APPLIANCE, receiver.getsockname()[1]))
+            self.assertCountEqual([receiver.recv(100) for _ in expected], expected)
 
     def test_nothing_that_listens_on_the_host_is_reachable(self):
         service = TcpServer(self.appliance.gate, HOST_PORTS[7], answer_lines)

@@ -90,7 +90,7 @@ class Packages(unittest.TestCase):
         resolver.write_text(f"nameserver {FAR}\n")
         hosts = {"": self.vm, "client": client}
         Reader("docs/start/gateway.md", hosts, elsewhere={
-            "./scripts/package": "it has run", "apt install ./build/packages/neuwerk*.deb chrony": "the page of the packages has installed them",
+            "./scripts/package": "it has run", "apt install ./build/packages/neuwerk*.deb": "the page of the packages has installed them",
             "ifup eth1": "cloud-init has done it",
         }, before={"neuwerkctl status": lambda: self.vm.await_success("{ neuwerkctl status || true; } | grep '^poller *pid'"),
                    "neuwerkctl ready": lambda: self.vm.await_success("neuwerkctl ready")}).follow()

@@ -92,7 +92,7 @@ ConfigKeys service_keys(HostService &out)
 	return {
 		{"dataplane.host_services[].proto", setting::string(std::string(service_protocols)).parsed_by(read_protocol).shows(service_protocol_name(out)), "Protocol of the service.", {.fallback = "required"}},
 		{"dataplane.host_services[].port", setting::port(out.port), "Port on this host. `tcp` and `udp` need it, and the other protocols have none.", {.is_hidden = !takes_port(out) || out.is_remote}},
-		{"dataplane.host_services[].from_port", setting::port(out.port).then([&out](ConfigReader &entry) { check_service_port(entry, out); }), "Replaces `port` for `udp`, and admits packets from this remote port. `{proto: udp, from_port: 123}` admits [replies from NTP servers](../network/host.md#outbound-connections-from-the-host).", {.is_hidden = !takes_port(out) || !out.is_remote}},
+		{"dataplane.host_services[].from_port", setting::port(out.port).then([&out](ConfigReader &entry) { check_service_port(entry, out); }), "Replaces `port` for `udp`, and admits packets from this remote port. It serves [servers that reply from another address](../network/host.md#outbound-connections-from-the-host).", {.is_hidden = !takes_port(out) || !out.is_remote}},
 		{"dataplane.host_services[].side", side_value(out.side), "Restricts the entry to the ports of this side.", {.fallback = "all ports", .is_hidden = out.side == NW_SIDE_BOTH}},
 		{"dataplane.host_services[].sources", setting::list(out.sources, NW_HOST_SOURCE_LIMIT, "networks", parse_network, format_network), "Restricts the entry to these IPv4 or IPv6 sources.", {.fallback = "all sources", .is_hidden = out.sources.empty()}},
 	};

@@ -190,6 +190,11 @@ NW_ENV enum nw_host_socket nw_env_host_socket(void *, const struct nw_tuple *)
 	return NW_HOST_SOCKET_NONE;
 }
 
+NW_ENV int nw_env_is_requested(const struct nw_tuple *)
+{
+	return false;
+}
+
 // XDP checks the addresses in a packet. The poller checks the inside host behind an external address.
 NW_ENV int nw_env_is_blocked(const struct nw_address *address, __u32 source)
 {

@@ -39,6 +39,7 @@
 	X(nat_config,       nw_nat_config,     read,   all)     \
 	X(slow_path,        nw_slow_path,      write,  ports)   \
 	X(host_rules,       nw_host_rules,     read,   all)     \
+	X(host_requests,    void,              none,   ports)   \
 	X(proxy_config,     nw_proxy_config,   read,   all)
 // clang-format on
 

@@ -4,6 +4,7 @@
 #include "abi/gateway.h"
 #include "abi/slow_path.h"
 #include "abi/version.h"
+#include "base/log.h"
 #include "path/line.h"
 #include "path/parse.h"
 #include "dataplane/external_addresses.h"
@@ -17,6 +18,7 @@
 #include "dataplane/publish/flow_segments.h"
 #include "dataplane/publish/frame.h"
 #include "dataplane/publish/grace_period.h"
+#include "dataplane/publish/host_requests.h"
 #include "dataplane/publish/kernel_tap.h"
 #include "dataplane/publish/policy_bank.h"
 #include "dataplane/publish/port_set.h"
@@ -46,6 +48,7 @@ struct Corridor::State {
 	std::optional<FlowSegments> segments;
 	std::optional<PortSet> ports;
 	KernelTap tap{ports, maps};
+	std::vector<Fd> host_request_links;
 	// The first explain loads it, so that a start does not wait for one more run of the verifier.
 	std::array<Fd, NW_PORT_LIMIT> dry_programs; // by ingress port
 	std::mutex dry_program_loading;
@@ -160,6 +163,11 @@ Result<Corridor> Corridor::open_all(const CorridorSpec &spec)
 	state->maps.ipv6_config.as<nw_ipv6_config>()->is_enabled = spec.forwards_ipv6;
 	if (auto opened = state->ports->open(state->maps); !opened)
 		return tl::unexpected(opened.error());
+	if (auto links = record_host_requests(state->maps))
+		state->host_request_links = std::move(*links);
+	else
+		log::info("unconnected UDP sockets of this host get no replies through a data port: " +
+			  links.error().what);
 	config->port_count = static_cast<std::uint8_t>(spec.ports.size());
 	state->question_port = question_port(spec);
 	return Corridor(std::move(state));
