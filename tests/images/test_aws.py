@@ -4,6 +4,9 @@ The guest finds the API, the metadata service, DHCP and Debian's packages at the
 """
 import contextlib
 import json
+import socket
+import threading
+import time
 import unittest
 import urllib.parse
 from functools import partial
@@ -24,6 +27,7 @@ from lab.tofu import Tofu, needs_tofu
 from lab.vpc import NETWORK, RESOLVER, Vpc, router_of
 
 INTERFACE, TAP, MAC, API_NAME = "ens5", "to-guest", qemu.mac_of(1, 0), "cloud-api"  # moto takes the first of several labels for a bucket.
+NTP_EPOCH_S = 2_208_988_800  # from 1900 to 1970
 
 
 def answer_with_file(folder: Path, request: Request) -> Reply:
@@ -81,13 +85,26 @@ class UserData(unittest.TestCase):
         self.addCleanup(Process(self.vpc.router, [
             "dnsmasq", "--no-daemon", "--conf-file=", "--port=0", "--leasefile-ro", "--no-ping", f"--interface={TAP}",
             f"--dhcp-range={address},static,255.255.255.0", f"--dhcp-host={MAC},{address},2m", f"--dhcp-option=option:router,{router_of(address)}",
-            f"--dhcp-option=option:dns-server,{address}"], self.folder / "dhcp.log").kill)
+            f"--dhcp-option=option:dns-server,{address}", f"--dhcp-option=option:ntp-server,{FAR}"], self.folder / "dhcp.log").kill)
         vm.await_console(r"curl: .* 403[\s\S]*it failed to download from the bucket, and tries again")
         self.ec2.faults.errors.clear()
         measured(f"{module}: the installation ends after {vm.await_console('Neuwerk (is ready|is not ready|cannot be installed)'):.0f} s")
         self.assertGreater(self.ec2.count("GetObject", 403), 0)
         self.assertIn(outcome, vm.qemu.console()[-8000:])
         return vm
+
+    def serve_time(self) -> None:
+        """Starts an SNTP server of stratum 1 (RFC 4330)."""
+        server = self.enterContext(self.vpc.internet.socket(socket.SOCK_DGRAM, (FAR, 123)))
+        server.settimeout(PATIENCE_S)
+
+        def answer() -> None:
+            with contextlib.suppress(OSError):
+                while True:
+                    request, peer = server.recvfrom(512)
+                    now = int((time.time() + NTP_EPOCH_S) * 2**32).to_bytes(8)
+                    server.sendto(bytes([0x24, 1, 6, 0xEC]) + bytes(8) + b"LOCL" + now + request[40:48] + now + now, peer)
+        threading.Thread(target=answer, daemon=True).start()
 
     def check_forwarding(self, module: str) -> None:
         public = self.tofu.outputs(module)["public_addresses"]
@@ -101,10 +118,14 @@ class UserData(unittest.TestCase):
         with self.assertRaises(TimeoutError):
             self.vpc.router.connect((vm.address, 22), timeout_s=2)
 
-    def test_an_administrator_logs_in_and_the_node_takes_the_route_again_after_a_reboot(self) -> None:
+    def test_an_administrator_logs_in_and_the_node_gets_the_time_and_takes_the_route_again_after_a_reboot(self) -> None:
         vm = self.boot("with-ssh", 1)
         vm.run("cloud-init status --wait")
         self.assertIn("/login#link=", vm.run("neuwerkctl console"))
+        self.assertIn("NTPSynchronized=no", vm.run("timedatectl show"))
+        self.serve_time()
+        vm.run("systemctl restart systemd-timesyncd")  # Its next attempt would take minutes.
+        vm.await_success("timedatectl show | grep NTPSynchronized=yes")
         vm.attempt("systemctl reboot")
         vm.hang_up()
         vm.await_console(r"Restarting system[\s\S]*login:")

@@ -4,6 +4,7 @@ import io
 import itertools
 import os
 import random
+import re
 import subprocess
 import sys
 import tempfile
@@ -14,7 +15,7 @@ from unittest import mock
 
 ROOT = Path(__file__).resolve().parents[2]
 import changes  # noqa: E402
-from suite import rotation, runner, sanitizers, shards, stages  # noqa: E402
+from suite import debian_13, rotation, runner, sanitizers, shards, stages  # noqa: E402
 from suite.commands import Commands, DeadlineReached  # noqa: E402
 from suite.report import Report  # noqa: E402
 from suite.runner import Batch, Program, Runner  # noqa: E402
@@ -169,6 +170,13 @@ class Selection(unittest.TestCase):
         for shard in shards.SHARDS:
             for prefix in shard.paths:
                 self.assertTrue(any(ROOT.glob(f"{prefix}*")), (shard.name, prefix))
+
+    def test_every_user_of_a_system_library_or_program_triggers_the_shard_of_debian_13(self):
+        use = re.compile(r'#include <(curl|openssl|systemd)/|"nft"')
+        sources = [path for folder in ("cli", "userspace") for path in (ROOT / folder).rglob("*.[ch]*") if "test" not in path.name]
+        users = [str(path.relative_to(ROOT)) for path in sources if path.is_file() and use.search(path.read_text())]
+        self.assertGreater(len(users), 20)
+        self.assertEqual([path for path in users if not path.startswith(debian_13.PATHS)], [])
 
 
 class Rotation(unittest.TestCase):

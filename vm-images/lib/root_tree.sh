@@ -5,6 +5,8 @@
 make_root_tree() {
 	local root=$1 wanted deb given=$scratch/given
 	wanted=$(grep -v '^#' "$here/packages.txt" | tr '\n' ' ')
+	[ "$release" = bookworm ] || wanted=${wanted/linux-image-6.12-amd64/linux-image-amd64}
+	[ "$packages" != none ] || wanted=${wanted/chrony/systemd-timesyncd} # as in Debian's own images
 	mkdir "$given"
 	cp "$here/lib/finish_system.sh" "$given/"
 	# The result must not depend on the file modes of the checkout.
@@ -24,6 +26,6 @@ make_root_tree() {
 		--essential-hook='echo "man-db man-db/auto-update boolean false" | chroot "$1" debconf-set-selections' \
 		--customize-hook='mkdir "$1/tmp/given"' --customize-hook="sync-in $given /tmp/given" \
 		--customize-hook='chroot "$1" sh /tmp/given/finish_system.sh' \
-		bookworm "$root.tar" "${mirrors[@]}" &&
+		"$release" "$root.tar" "${mirrors[@]}" &&
 		mkdir "$root" && tar -C "$root" --numeric-owner --xattrs --xattrs-include='*' -xf "$root.tar" && rm "$root.tar"
 }

@@ -3,7 +3,7 @@ from collections.abc import Sequence
 from functools import partial
 from typing import NamedTuple
 
-from . import first_tier, fuzzing, sanitizers
+from . import debian_13, first_tier, fuzzing, sanitizers
 from .actions import Action, Soak, command, doctest_cases, images, in_generic_mode, raft_mutants, rolling_upgrade
 from .commands import ROOT
 
@@ -38,6 +38,7 @@ PACKET_TESTS = {
 
 TIDY = Stage("tidy", command("scripts/tidy"), 1)
 TERRAFORM = Stage("terraform", command("scripts/lib/check_terraform.sh", packages="aws"), 1)
+SYSTEM_PARTS = Stage("system-parts", debian_13.system_parts, 10)
 SHARDS = [
     Stage("variants-local", partial(first_tier.variants, in_qemu=False), 8, (*CODE, "tests/")),
     Stage("variants-qemu", partial(first_tier.variants, in_qemu=True), 6, (*CODE, "tests/qemu/", "tests/lab/")),
@@ -100,6 +101,7 @@ SHARDS = [
           ("userspace/features/kubernetes/", "userspace/controller/sets/named/", "tests/sets/")),
     Stage("aws", Soak(AWS_TESTS, targets="product", packages="aws"), 10,
           ("terraform/", "tests/aws/", "userspace/controller/aws/", "userspace/features/pair/", "userspace/features/takeover/")),
+    Stage("debian-13", debian_13.in_root("system-parts"), 10, debian_13.PATHS),
     Stage("run", Soak([f"sandbox_{name}" for name in ("advice", "ci", "company_proxy", "machine", "policies", "real_clients", "uplink")],
                       targets="product", packages="clients"), 5, ("cli/run", "cli/denials/", "cli/relay/", "cli/sandbox/", "tests/sandbox/")),
     Stage("soak-suggest", Soak(["suggest_routes"]), 3, ("userspace/features/suggest/", "userspace/telemetry/usage/")),
@@ -125,6 +127,7 @@ ENDURANCE = [
     Stage("arm64", images("images_arm64"), 30),
     Stage("docker", images("images_docker"), 20),
     Stage("images-aws", images("images_aws", packages=["aws"]), 30),
+    Stage("images-aws-13", debian_13.in_root("images-aws"), 30),
     Stage("endurance-availability", Soak(["pair_availability"]), 33, is_idle=True),
     Stage("endurance-cluster", Soak(["e2e_cluster_random_faults"]), 35, is_idle=True),
     Stage("endurance-fabric", Soak(["fabric_state"], environment={"NW_CASES": "Loss.*"}), 62, is_idle=True),

@@ -10,10 +10,10 @@ from .actions import Soak
 from .commands import ROOT, DeadlineReached
 from .report import clock
 from .runner import Runner, StageFailed
-from .shards import ENDURANCE, SHARDS, TERRAFORM, TIDY, Stage
+from .shards import ENDURANCE, SHARDS, SYSTEM_PARTS, TERRAFORM, TIDY, Stage
 
 FIRST_TIER = Stage("functional", first_tier.functional, 30)
-STAGES = [FIRST_TIER, Stage("unit", first_tier.unit, 6), Stage("live", first_tier.live, 27), TIDY, TERRAFORM, *SHARDS, *ENDURANCE]
+STAGES = [FIRST_TIER, Stage("unit", first_tier.unit, 6), Stage("live", first_tier.live, 27), SYSTEM_PARTS, TIDY, TERRAFORM, *SHARDS, *ENDURANCE]
 
 
 def selected_by(word: str) -> list[Stage]:
