@@ -3,7 +3,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from guides import for_one_appliance, with_commands, without_test
+from guides import for_one_appliance, with_commands, with_untested_settings, without_test
 from lab.machine import ROOT
 from lab.pages import Command, File, Step, has_commands, steps_of
 from lab.reader import pages
@@ -47,6 +47,10 @@ class Guides(unittest.TestCase):
     def test_every_guide_with_commands_has_a_test(self) -> None:
         self.assertIn("docs/operate/logs.md", for_one_appliance())
         self.assertEqual(without_test(with_commands(), list(ROOT.glob("tests/*/test_*.py"))), [])
+
+    def test_every_guide_with_a_policy_or_a_configuration_has_a_test(self) -> None:
+        self.assertLessEqual({"docs/cluster/leaderless.md", "docs/policy/secrets.md"}, set(with_untested_settings([])))
+        self.assertEqual(with_untested_settings(list(ROOT.glob("tests/*/test_*.py"))), [])
 
     def test_no_example_policy_sets_an_order_or_a_binding(self) -> None:
         guides = [page for page in pages() if page.parent.name != "migrate"]

@@ -29,19 +29,18 @@ def serve_page(connection: socket.socket, _peer: tuple[str, int]) -> None:
 
 
 class DnsServer(threading.Thread):
-    """Resolves every name to FAR, without IPv6."""
+    """Resolves every name to `result`, without IPv6."""
 
-    def __init__(self, host: Host):
+    def __init__(self, host: Host, address: str = FAR, result: str = FAR):
         super().__init__(daemon=True)
-        self._socket = host.socket(socket.SOCK_DGRAM, (FAR, 53))
+        self._socket, self._result = host.socket(socket.SOCK_DGRAM, (address, 53)), result
         self._socket.settimeout(None)
         self.start()
 
-    @staticmethod
-    def answer(question: bytes) -> bytes:
+    def answer(self, question: bytes) -> bytes:
         end = question.index(b"\0", 12) + 5
         is_address = question[end - 4:end - 2] == b"\0\1"
-        record = b"\xc0\x0c" + struct.pack("!HHIH4s", 1, 1, 60, 4, socket.inet_aton(FAR))
+        record = b"\xc0\x0c" + struct.pack("!HHIH4s", 1, 1, 60, 4, socket.inet_aton(self._result))
         return (question[:2] + struct.pack("!HHHHH", 0x8180, 1, is_address, 0, 0) + question[12:end]
                 + record * is_address)
 

@@ -6,6 +6,7 @@
   alone on a line for any number of lines. A block without such a line is commands only.
 """
 import re
+import textwrap
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -95,6 +96,16 @@ def blocks_of(page: Path) -> Iterator[Block]:
         else:
             yield Block(kind, lines, number - len(lines), heading, said)
             kind = None
+
+
+def example(page: Path, heading: str, number: int = 0) -> str:
+    """Returns a block below the heading."""
+    return textwrap.dedent("\n".join([block for block in blocks_of(page) if block.heading == heading][number].lines)) + "\n"
+
+
+def has_settings(page: Path) -> bool:
+    """Returns whether a block is a policy or a part of config.yaml."""
+    return any(block.kind in ("yaml", "text") and re.match(r" *[a-z_]+:(?: \S+| \{.*)?$", block.lines[0]) for block in blocks_of(page))
 
 
 def has_commands(page: Path) -> bool:

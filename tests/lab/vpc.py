@@ -16,8 +16,10 @@ import socket
 import ssl
 from typing import Any, Self
 
+import yaml
+
 from lab import dns_proxy
-from lab.appliance import SCRATCH, Appliance, Process, shell
+from lab.appliance import ROOT, SCRATCH, Appliance, Process, shell
 from lab.certificates import certify
 from lab.hosts import FAR, Host, TcpServer, UdpServer, answer_lines, ask
 from lab.network_daemons import ip
@@ -90,6 +92,15 @@ class Gateway(Appliance):
     def _erase_disk(self) -> None:
         shell(f"nw_bpffs_down {self.bpffs.parent}")
         shutil.rmtree(self.directory, ignore_errors=True)
+
+    def configure_as_printed(self, *examples: str) -> None:
+        """Replaces the lab's settings by those of the image's example `one-arm`, and then by the sections of `examples`."""
+        config, policy = (each["content"] for each in yaml.safe_load((ROOT / "vm-images/examples/one-arm/user-data").read_text())["write_files"])
+        (self.directory / "policy.yaml").write_text(policy)
+        self.config = {key: self.config[key] for key in ("paths", "secrets")}
+        for text in (config.replace("/etc/neuwerk", str(self.directory)), *examples):
+            self.config |= yaml.safe_load(text.replace("ens5", "eth0"))
+        self.falls_back = True  # The card is a veth.
 
     def admit(self, *host_services: dict[str, Any]) -> None:
         self.config["dataplane"]["host_services"] += host_services
