@@ -39,7 +39,9 @@ struct nw_slow_path {
 	__u64 locked_ns;       // for how long the workers have held their lock
 	__u32 ring_workers;    // that read `frame_rings`; 0: the poller reads only `frames`
 	__u32 pausing_workers; // A bit for each worker that will read its rings without a wake-up.
-	__u32 zero[8];
+	// neuwerkd writes this. From then on, grants of other gateways may be missing. 0: never.
+	__u64 grants_current_until_ns;
+	__u32 zero[6];
 	// XDP writes the rest. The counters wrap.
 	__u32 enqueued_packets;
 	__u32 contended_packets; // admitted under pressure

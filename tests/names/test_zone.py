@@ -12,7 +12,7 @@ from lab.fabric_daemons import await_whole, fabric
 from lab.hosts import FAR, TcpServer, answer_lines
 
 FIRST_SYN_S = 0.9  # Linux repeats a SYN after 1 s.
-WAIT_MS = 1000  # A loaded machine must not make a member slow.
+WAIT_MS = 1000  # the default
 
 
 def metric(node, name):
@@ -28,7 +28,7 @@ class Zone(ClusterTest):
     def make(cls):
         def prepare(node: Node):
             node.config |= {"clusters": [fabric(f"{NETWORK}.{10 + number}" for number in (1, 2, 3))],
-                            "dns": {"upstreams": [FAR], "grant_wait_ms": WAIT_MS, "client_queries_per_second": 0},
+                            "dns": {"upstreams": [FAR], "client_queries_per_second": 0},
                             "server": {"name": f"fw{node.number}", "zone": "site"}}
         return Cluster("zone", 3, prepare)
 

@@ -3,6 +3,7 @@
 
 #include "abi/address_set.h"
 #include "abi/flow.h"
+#include "abi/slow_path.h"
 #include "base/ip.h"
 #include "base/result.h"
 
@@ -39,6 +40,7 @@ struct SharedMemory {
 	std::function<std::optional<Address>(const Address &client, std::uint8_t uplink,
 					     const Address &masqueraded)>
 		external_address_of = {};
+	nw_slow_path *slow_path = nullptr;
 };
 
 } // namespace neuwerk::dataplane

@@ -83,6 +83,14 @@ void write_ipv6_answer(std::span<std::uint8_t> datagram, nw_wire_icmp icmp, cons
 	std::memcpy(&datagram[NW_IPV6_BYTES], &icmp, sizeof(icmp));
 }
 
+// Another gateway may have answered the client's query. The client repeats a first packet that is only
+// dropped.
+bool may_await_grant(const nw_packet &packet, const nw_slow_path *slow_path, std::uint64_t now_ns)
+{
+	const std::uint64_t until_ns = slow_path ? nw_load(&slow_path->grants_current_until_ns) : 0;
+	return until_ns != 0 && now_ns >= until_ns && !(packet.tcp_flags & NW_SEEN_ACK);
+}
+
 } // namespace
 
 // No error is sent for an ICMP error, a later fragment or a multicast (RFC 1812 §4.3.2.7). nw_parse has
@@ -91,6 +99,8 @@ IcmpError Tracker::answer_to(Visit &visit, nw_verdict verdict)
 {
 	const nw_packet &packet = visit.passage.packet;
 	IcmpError error = error_of(verdict, packet.is_ipv6);
+	if (visit.is_rejected && may_await_grant(packet, memory_.slow_path, visit.now_ns))
+		return {};
 	if (visit.is_rejected)
 		error = packet.is_ipv6 ? IcmpError{NW_ICMPV6_UNREACHABLE, ipv6_prohibited}
 				       : IcmpError{NW_ICMP_UNREACHABLE, prohibited};

@@ -270,9 +270,12 @@ Result<> Corridor::set_blocks(std::span<const Block> blocks)
 SharedMemory Corridor::shared_memory() const
 {
 	const PinnedMaps &maps = state_->maps;
-	return {maps.grants.elements<__u64>(), maps.config.as<nw_config>()->hash_seed,
-		[state = state_.get()] { return state->segments->lines(); }, &state_->address_sets,
-		std::bind_front(external_address_of, std::cref(maps))};
+	return {maps.grants.elements<__u64>(),
+		maps.config.as<nw_config>()->hash_seed,
+		[state = state_.get()] { return state->segments->lines(); },
+		&state_->address_sets,
+		std::bind_front(external_address_of, std::cref(maps)),
+		maps.slow_path.as<nw_slow_path>()};
 }
 
 PortTap *Corridor::tap()

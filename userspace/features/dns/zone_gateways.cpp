@@ -16,6 +16,7 @@ namespace neuwerk::daemon {
 namespace {
 
 constexpr Duration member_period = std::chrono::seconds(1);
+constexpr Duration collection_timeout = std::chrono::seconds(3); // Clients repeat a query after 5 s.
 
 } // namespace
 
@@ -36,6 +37,46 @@ ZoneGateways::ZoneGateways(const Context &context, FabricNode &fabric)
 	messages_.add_handler(Message::kGrantGreeting, std::bind_front(&ZoneGateways::on_greeting, this), 1);
 }
 
+// Queries have been waiting during a restart, and their grants must reach the members too.
+void ZoneGateways::restore()
+{
+	nw_slow_path *slow_path = context_.enforcer.shared_memory().slow_path;
+	if (!slow_path)
+		return;
+	const std::lock_guard lock(mutex_);
+	GrantLease &lease = lease_.emplace(slow_path->grants_current_until_ns);
+	if (config_.fabric.empty() || context_.config.dns_upstreams.empty() || is_pair_ ||
+	    config_.proxy.grant_wait_ms == 0)
+		lease.release();
+	if (!lease.is_limited())
+		return;
+	collects_until_ = context_.clock.now() + collection_timeout;
+	delivery_.set_collecting(true, context_.clock.now());
+	note_change();
+}
+
+void ZoneGateways::stop_collecting()
+{
+	collects_until_ = std::min(collects_until_.load(), context_.clock.now());
+	delivery_.set_collecting(false, context_.clock.now());
+	note_change();
+}
+
+Instant ZoneGateways::renew_lease()
+{
+	if (!lease_ || is_pair_)
+		return Instant::max();
+	if (!has_gateways_) {
+		lease_->release();
+		return Instant::max();
+	}
+	if (has_joined_)
+		lease_->renew(context_.clock.now());
+	else
+		lease_->end();
+	return context_.clock.now() + GrantLease::renewal_period;
+}
+
 void ZoneGateways::start(names::Grants &grants)
 {
 	if (config_.fabric.empty())
@@ -50,6 +91,9 @@ void ZoneGateways::stop()
 {
 	join_thread_ = {};
 	timer_thread_ = {};
+	const std::lock_guard lock(mutex_);
+	if (lease_ && lease_->is_limited())
+		lease_->end();
 }
 
 Link *ZoneGateways::link() const
@@ -66,9 +110,11 @@ void ZoneGateways::run(const std::stop_token &stop)
 				refresh_members(*found);
 		}
 		std::unique_lock lock(mutex_);
+		if (context_.clock.now() >= collects_until_.load())
+			stop_collecting();
 		delivery_.tick(context_.clock.now());
 		note_change();
-		wake_at_ = std::min(refresh_due, delivery_.deadline());
+		wake_at_ = std::min({refresh_due, renew_lease(), delivery_.deadline()});
 		changed_.wait_for(lock, stop, wake_at_ - context_.clock.now(),
 				  [this] { return delivery_.deadline() < wake_at_; });
 	}
@@ -76,7 +122,7 @@ void ZoneGateways::run(const std::stop_token &stop)
 
 void ZoneGateways::note_change()
 {
-	has_gateways_ = delivery_.has_member(State::awaited) || delivery_.has_member(State::slow);
+	has_gateways_ = delivery_.has_receivers();
 	if (delivery_.deadline() < wake_at_)
 		changed_.notify_one();
 }
@@ -169,6 +215,11 @@ DirectMessages::Response ZoneGateways::on_grants(const Link &link, fabric::NodeI
 	if (&link != this->link() || !grants || !accepts(link, from))
 		return DirectMessages::response_of(
 			fail(ErrorKind::not_found, "this node does not accept these grants"));
+	// Only a member that does not wait for this node sends probes.
+	if (const std::lock_guard lock(mutex_); message.grants().serial() != 0 &&
+						message.grants().grants().empty() && lease_ &&
+						lease_->is_limited())
+		lease_->note_miss(context_.clock.now());
 	grants->adopt(names::decode_all(message.grants().grants(), grants->now_s()),
 		      GrantSharing::policy_timeout);
 	Response response = own_state();

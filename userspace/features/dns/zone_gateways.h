@@ -4,6 +4,7 @@
 
 #include "controller/modes/fabric/direct_messages.h"
 #include "features/dns/dns_config.h"
+#include "features/dns/grant_lease.h"
 #include "features/dns/proxy/grant_delivery.h"
 
 namespace neuwerk::daemon {
@@ -19,6 +20,7 @@ public:
 
 	ZoneGateways(const Context &context, FabricNode &fabric);
 
+	void restore(); // Call it before the first query is answered, also if the DNS proxy is off.
 	void start(names::Grants &grants); // does nothing without dns.fabric
 	void stop();
 	// A pair calls it from its constructor on. No answer waits for a standby, and a pair needs no join:
@@ -28,6 +30,10 @@ public:
 	[[nodiscard]] bool has_gateways() const override
 	{
 		return has_gateways_;
+	}
+	[[nodiscard]] Instant starts_at() const override
+	{
+		return collects_until_;
 	}
 	[[nodiscard]] names::Ticket deliver(std::span<const names::Grant> grants) override;
 	void set_listener(OnDelivered on_delivered) override;
@@ -55,8 +61,10 @@ private:
 	[[nodiscard]] Response on_grants(const Link &link, fabric::NodeId from, const Message &message);
 	[[nodiscard]] bool accepts(const Link &link, fabric::NodeId member) const;
 	[[nodiscard]] Response own_state() const;
-	[[nodiscard]] Link *link() const; // null: not started
-	void note_change();               // of delivery_, with mutex_
+	[[nodiscard]] Link *link() const;    // null: not started
+	[[nodiscard]] Instant renew_lease(); // with mutex_; returns the next time
+	void stop_collecting();              // likewise
+	void note_change();                  // of delivery_, with mutex_
 
 	// zone_join.cpp
 	void join(const std::stop_token &stop);
@@ -71,7 +79,7 @@ private:
 	DirectMessages &messages_;
 	const std::uint64_t message_id_;
 	std::atomic<names::Grants *> grants_ = nullptr;
-	std::atomic<Instant> started_at_ = Instant();
+	std::atomic<Instant> started_at_ = Instant(), collects_until_ = Instant();
 	std::atomic<bool> is_forwarding_, is_pair_ = false, has_gateways_ = false, has_joined_ = false;
 
 	std::mutex refresh_mutex_; // locked before mutex_
@@ -81,6 +89,7 @@ private:
 	std::map<fabric::NodeId, Peer> peers_;
 	OnDelivered on_delivered_;
 	names::GrantDelivery delivery_;
+	std::optional<GrantLease> lease_;         // on a node with data ports
 	std::jthread timer_thread_, join_thread_; // last, because they use the other members
 };
 

@@ -46,6 +46,10 @@ void ZoneGateways::set_standby(bool is_standby)
 	std::vector<fabric::NodeId> members;
 	for (const auto &[member, peer] : peers_)
 		members.push_back(member);
+	// The peer may have failed. A member that still forwards says so in its response.
+	for (const fabric::NodeId member : members)
+		delivery_.set_forwarding(member, false, context_.clock.now());
+	note_change();
 	if (!members.empty())
 		messages_.send(*link(), members, greeting(false));
 }
@@ -69,6 +73,10 @@ void ZoneGateways::join(const std::stop_token &stop)
 			return;
 	}
 	std::vector<fabric::NodeId> sources = greet_all(*link(), stop);
+	{
+		const std::lock_guard lock(mutex_);
+		stop_collecting();
+	}
 	sources.resize(
 		!context_.config.dataplane.ports.empty() ? std::min(sources.size(), fetch_attempt_count) : 0);
 	const auto fetch = [&](fabric::NodeId source) {
@@ -79,6 +87,8 @@ void ZoneGateways::join(const std::stop_token &stop)
 	if (!sources.empty() && std::ranges::none_of(sources, fetch))
 		log::warning("dns: no member has sent its grants in time, so they arrive in the background");
 	has_joined_ = true;
+	const std::lock_guard lock(mutex_);
+	(void)renew_lease();
 }
 
 // Returns the members whose grants this node accepts. A member answers only once it knows that this node is

@@ -29,9 +29,15 @@ void GrantDelivery::set_forwarding(MemberId id, bool is_forwarding, Instant now)
 	advance(now);
 }
 
+void GrantDelivery::set_collecting(bool is_collecting, Instant now)
+{
+	is_collecting_ = is_collecting;
+	advance(now);
+}
+
 Ticket GrantDelivery::add(std::string_view grants, Instant now)
 {
-	if (!has_member(State::awaited) || next_batch_.size() + grants.size() > batch_limit_bytes)
+	if (!has_receivers() || next_batch_.size() + grants.size() > batch_limit_bytes)
 		return 0;
 	next_batch_ += grants;
 	const Ticket ticket = next_ticket_;
@@ -46,36 +52,31 @@ void GrantDelivery::on_confirmed(MemberId id, Serial serial, Instant now)
 		return;
 	Member &member = found->second;
 	member.open_serial = 0;
-	if (now - member.sent_at <= options_.answer_timeout / 10) {
+	if (member.state == State::awaited || now - member.sent_at <= member_timeout())
 		member.state = State::awaited;
-		member.late_count = 0;
-	} else if (member.state == State::declined) {
+	else
 		mark_slow(member, now);
-	} else if (member.state == State::awaited) {
-		if (member.late_count++ == 0)
-			member.late_since = member.sent_at;
-		if (member.late_count >= late_limit_count && now - member.late_since >= late_limit)
-			mark_slow(member, now);
-	}
 	advance(now);
 }
 
 void GrantDelivery::mark_slow(Member &member, Instant now)
 {
-	member.backoff = now < member.slow_until ? std::clamp(2 * member.backoff, first_backoff, last_backoff)
-						 : Duration();
 	member.state = State::slow;
 	member.open_serial = 0;
 	member.probe_pause = first_probe_pause;
-	member.probe_due = now + member.backoff;
-	member.slow_until = member.probe_due + backoff_memory;
+	member.probe_due = now;
+}
+
+Duration GrantDelivery::member_timeout() const
+{
+	return options_.answer_timeout * 4 / 5;
 }
 
 Instant GrantDelivery::due_of(const Member &member) const
 {
 	if (member.state != State::awaited)
 		return member.probe_due;
-	return member.holds_batch() ? member.sent_at + options_.answer_timeout * 4 / 5 : Instant::max();
+	return member.holds_batch() ? member.sent_at + member_timeout() : Instant::max();
 }
 
 void GrantDelivery::tick(Instant now)
@@ -109,10 +110,11 @@ void GrantDelivery::send(const std::vector<MemberId> &members, const std::string
 	if (members.empty())
 		return;
 	last_serial_++;
-	for (const MemberId id : members) {
-		members_.at(id).open_serial = last_serial_;
-		members_.at(id).sent_at = now;
-	}
+	for (const MemberId id : members)
+		if (Member &member = members_.at(id); grants.empty() || member.state == State::awaited) {
+			member.open_serial = last_serial_;
+			member.sent_at = now;
+		}
 	options_.send(members, last_serial_, grants);
 }
 
@@ -122,18 +124,25 @@ void GrantDelivery::advance(Instant now)
 	while (std::ranges::none_of(members_, [](const auto &each) { return each.second.holds_batch(); })) {
 		if (std::exchange(is_in_transit_, false))
 			options_.on_delivered(next_ticket_ - 1, !lacks_member_);
-		if (next_batch_.empty())
+		if (next_batch_.empty() || is_collecting_)
 			return;
 		is_in_transit_ = true;
-		lacks_member_ = has_member(State::slow);
+		std::vector<MemberId> receivers = members(State::slow);
+		lacks_member_ = !receivers.empty();
+		std::ranges::copy(members(State::awaited), std::back_inserter(receivers));
 		next_ticket_++;
-		send(members(State::awaited), std::exchange(next_batch_, {}), now);
+		send(receivers, std::exchange(next_batch_, {}), now);
 	}
 }
 
 bool GrantDelivery::has_member(State state) const
 {
 	return std::ranges::any_of(members_, [&](const auto &each) { return each.second.state == state; });
+}
+
+bool GrantDelivery::has_receivers() const
+{
+	return is_collecting_ || has_member(State::awaited) || has_member(State::slow);
 }
 
 std::vector<GrantDelivery::MemberId> GrantDelivery::members(State state) const

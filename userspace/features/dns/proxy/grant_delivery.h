@@ -4,11 +4,9 @@
 // One batch is in transit at a time, and the next one collects the grants that arrive meanwhile.
 //
 // 1. A new member is *awaited*: it gets each batch, and the batch ends when all awaited members confirm it.
-// 2. A member that misses the timeout, is *slow*. So is one that confirms at least three batches in a row
-//    late, for two seconds; a shorter delay is usually a busy moment. It gets only empty batches as probes,
-//    and is awaited again when it confirms one in time.
-// 3. A member that becomes slow again within a minute waits longer each time for its first probe.
-// 4. A member that forwards nothing, or does not accept the grants, has *declined*. It gets only probes too.
+// 2. A member that misses the timeout is *slow*. It still gets each batch, but none waits for it.
+//    It also gets empty batches as probes, and is awaited again when it confirms one in time.
+// 3. A member that forwards nothing, or does not accept the grants, has *declined*. It gets only probes.
 #pragma once
 
 #include "features/dns/proxy/held_answers.h"
@@ -23,17 +21,12 @@ public:
 	enum class State { awaited, slow, declined };
 
 	static constexpr std::size_t batch_limit_bytes = 512 << 10;
-	static constexpr unsigned late_limit_count = 3;
-	static constexpr Duration late_limit = std::chrono::seconds(2);
 	static constexpr Duration first_probe_pause = std::chrono::milliseconds(100),
-				  last_probe_pause = std::chrono::seconds(2),
-				  first_backoff = std::chrono::seconds(1),
-				  last_backoff = std::chrono::seconds(32),
-				  backoff_memory = std::chrono::minutes(1);
+				  last_probe_pause = std::chrono::seconds(2);
 
 	struct Options {
 		// The longest wait of an answer. A member has 4/5 of it, so that the answers behind a dead
-		// member's batch still reach the others in time. A confirmation is late after 1/10 of it.
+		// member's batch still reach the others in time.
 		Duration answer_timeout;
 		// Neither callback may call back.
 		std::function<void(const std::vector<MemberId> &, Serial, const std::string &grants)> send;
@@ -45,7 +38,9 @@ public:
 	void set_members(const Generations &members, Instant now);
 	// A member has said whether it forwards traffic.
 	void set_forwarding(MemberId member, bool is_forwarding, Instant now);
-	// Returns 0 if no member is awaited, or if the next batch is full.
+	// While the members are unknown, grants are collected and none is sent.
+	void set_collecting(bool is_collecting, Instant now);
+	// Returns 0 if no member needs the grants, or if the next batch is full.
 	[[nodiscard]] Ticket add(std::string_view grants, Instant now);
 	void on_confirmed(MemberId member, Serial serial, Instant now);
 	void tick(Instant now);
@@ -53,15 +48,15 @@ public:
 
 	[[nodiscard]] std::vector<MemberId> members(State state) const;
 	[[nodiscard]] bool has_member(State state) const;
+	[[nodiscard]] bool has_receivers() const;
 
 private:
 	struct Member {
 		std::uint32_t generation = 0;
 		State state = State::awaited;
 		Serial open_serial = 0; // of the message that it has not confirmed; 0: none
-		Instant sent_at, late_since, probe_due, slow_until;
-		Duration probe_pause{}, backoff{};
-		unsigned late_count = 0;
+		Instant sent_at, probe_due;
+		Duration probe_pause{};
 
 		[[nodiscard]] bool holds_batch() const
 		{
@@ -70,8 +65,9 @@ private:
 	};
 
 	void send(const std::vector<MemberId> &members, const std::string &grants, Instant now);
-	void mark_slow(Member &member, Instant now);
+	static void mark_slow(Member &member, Instant now);
 	void advance(Instant now);
+	[[nodiscard]] Duration member_timeout() const;
 	[[nodiscard]] Instant due_of(const Member &member) const;
 
 	const Options options_;
@@ -79,6 +75,7 @@ private:
 	std::string next_batch_;
 	Ticket next_ticket_ = 1;
 	Serial last_serial_ = 0;
+	bool is_collecting_ = false;
 	bool is_in_transit_ = false, lacks_member_ = false; // of the batch before next_ticket_
 };
 

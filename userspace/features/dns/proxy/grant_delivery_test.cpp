@@ -96,35 +96,48 @@ TEST_CASE("a dead member delays one batch, and is awaited again when it answers 
 	CHECK(node.ended.rbegin()->second.second);
 }
 
-TEST_CASE("a member on a busy machine stays awaited while some of its confirmations are quick")
+TEST_CASE("a member that confirms within the timeout stays awaited")
 {
 	Sender node;
-	for (int batch = 1; batch <= 200; batch++) {
-		const Duration delay = batch % 20 == 0 ? 1ms : 60ms;
-		CHECK(node.deliver(delay) == delay);
-	}
+	for (int batch = 0; batch < 200; batch++)
+		CHECK(node.deliver(190ms) == 190ms);
 }
 
-TEST_CASE("a member that always confirms late delays the batches of two seconds")
+TEST_CASE("a slow member gets every batch, and each of many pauses ends with its first answer")
 {
 	Sender node;
-	for (int batch = 0; batch < 100; batch++)
-		CHECK(node.deliver(60ms) == (batch < 34 ? 60ms : 0ms));
-	node.wait(node.delivery.deadline() - node.now + 60ms);
-	node.confirm(2);
-	CHECK(node.delivery.members(State::slow) == Ids{2});
-}
-
-TEST_CASE("a member that answers probes and misses batches delays ever fewer batches")
-{
-	Sender node;
-	Duration delayed{};
-	for (const Instant end = node.now + 10min; node.now < end;) {
-		delayed += node.deliver(250ms);
+	for (int pause = 0; pause < 20; pause++) {
+		CHECK(node.deliver(300ms) == 200ms);
+		CHECK(node.delivery.add("later", node.now) != 0);
+		CHECK(node.sent.back().to == Ids{2, 1});
+		node.confirm(1);
 		node.wait(node.delivery.deadline() - node.now);
 		node.confirm(2);
+		CHECK(node.deliver(1ms) == 1ms);
 	}
-	CHECK(delayed <= 5s);
+}
+
+TEST_CASE("the only other member gets the batches while it is slow")
+{
+	Sender node;
+	node.delivery.set_members({{2, 1}}, node.now);
+	CHECK(node.deliver(1s) == 200ms);
+	CHECK_FALSE(node.ended.at(node.delivery.add("later", node.now)).second);
+	CHECK(node.sent.back().grants == "later");
+}
+
+TEST_CASE("grants that are collected at the start reach the members that become known")
+{
+	Sender node;
+	node.delivery.set_members({}, node.now);
+	node.delivery.set_collecting(true, node.now);
+	const Ticket ticket = node.delivery.add("a", node.now);
+	node.delivery.set_members({{1, 1}}, node.now);
+	CHECK(node.sent.empty());
+	node.delivery.set_collecting(false, node.now);
+	CHECK(node.ended.empty());
+	node.confirm(1);
+	CHECK(node.ended.at(ticket).second);
 }
 
 TEST_CASE("no batch waits for a member that declines or leaves, and a restarted member is awaited")

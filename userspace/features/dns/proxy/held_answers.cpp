@@ -57,7 +57,8 @@ void HeldAnswers::tick()
 // The first answer of a ticket is older than the first answer of any later ticket.
 Instant HeldAnswers::deadline() const
 {
-	return answers_.empty() ? Instant::max() : answers_.begin()->second.since + timeout_;
+	return answers_.empty() ? Instant::max()
+				: std::max(answers_.begin()->second.since, zone_->starts_at()) + timeout_;
 }
 
 } // namespace neuwerk::names

@@ -20,6 +20,8 @@ public:
 
 	virtual ~Zone() = default;
 	[[nodiscard]] virtual bool has_gateways() const = 0; // that need the grants, including slow ones
+	// Until then, the members are not known yet. The wait of an answer counts from this time.
+	[[nodiscard]] virtual Instant starts_at() const = 0;
 	// Returns 0 if the answer must leave without a confirmation.
 	[[nodiscard]] virtual Ticket deliver(std::span<const Grant> grants) = 0;
 	// `on_delivered` may run on any thread. It does not run after the next call of this function.

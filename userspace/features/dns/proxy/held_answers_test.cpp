@@ -8,6 +8,10 @@ namespace neuwerk::names::test {
 namespace {
 
 struct Gateway : Zone {
+	[[nodiscard]] Instant starts_at() const override
+	{
+		return {};
+	}
 	[[nodiscard]] bool has_gateways() const override
 	{
 		return has_others;
@@ -74,7 +78,7 @@ TEST_CASE("an answer leaves at its timeout, or at once if too many wait, and is 
 	for (std::size_t count = 0; count < HeldAnswers::limit_count; count++)
 		REQUIRE(!node.ask("a.example", web));
 	CHECK(node.ask("a.example", web));
-	node.world.wait(249ms);
+	node.world.wait(999ms);
 	CHECK(node.world.replies.size() == 1);
 	node.world.wait(1ms);
 	CHECK(node.world.replies.size() == HeldAnswers::limit_count + 1);

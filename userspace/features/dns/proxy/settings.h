@@ -42,7 +42,7 @@ struct Settings {
 	bool strips_ech = false;
 	std::vector<std::string> closed_names; // denied to all clients, including subdomains
 	std::vector<Domain> domains = {};
-	std::uint32_t grant_wait_ms = 250; // for the other gateways of the zone; 0: answers do not wait
+	std::uint32_t grant_wait_ms = 1000; // for the other gateways of the zone; 0: answers do not wait
 
 	[[nodiscard]] UpstreamSet default_upstreams() const
 	{
