@@ -35,7 +35,7 @@ Result<> check_drain_options(const Words &words)
 std::string open_flows_text(const Json &drain)
 {
 	if (drain["open_flows"].is_null())
-		return "the open flows are unknown, because the poller does not answer";
+		return "the open flows are unknown, because the poller or the proxy does not answer";
 	const std::uint64_t count = drain["open_flows"].number();
 	std::string line = text(drain["open_flows_capped"].truth() ? "at least " : "", count,
 				count == 1 ? " flow is open" : " flows are open");

@@ -122,6 +122,18 @@ class Drain(ServiceTest):
             self.assertEqual(appliance.ctl_run("drain", *words).returncode, 2)
         self.assertEqual(self.probe(), READY)
 
+    def test_3_a_silent_proxy_does_not_count_as_one_without_connections(self) -> None:
+        self.addCleanup(self.appliance.ctl, "drain", "--undo")
+        self.appliance.ctl("drain")
+        self.await_open_flows(0)
+        with self.connect() as proxied:
+            self.assertEqual(request(proxied)[0], 200)
+            os.kill(proxy := self.proxy_pid(), signal.SIGSTOP)
+            self.addCleanup(os.kill, proxy, signal.SIGCONT)
+            eventually(lambda: self.metric("proxy_up") == 0, "neuwerkd has noticed")
+            self.assertIsNone(self.appliance.ctl("drain", "--status")["open_flows"])
+            self.assertEqual(self.appliance.ctl_run("drain", "--wait", "--timeout", "0").returncode, 8)
+
     def begin_stop(self) -> socket.socket:
         """Returns a connection that the stop waits for."""
         held: socket.socket = self.dial(ECHO)

@@ -92,7 +92,7 @@ std::optional<pid_t> PollerProcess::holder()
 {
 	// While the lock is held, the process that listens on the socket is the poller. The kernel reports
 	// its pid.
-	const Fd connection(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
+	const Fd connection(socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
 	sockaddr_un address{};
 	address.sun_family = AF_UNIX;
 	if (!connection || socket_.size() >= sizeof(address.sun_path))

@@ -146,6 +146,29 @@ void PortSupervisor::start_timers()
 	supervise();
 	loop.on_signal(SIGCHLD, supervise);
 	loop.every(supervise_period, supervise);
+	watchdog_.start(HangDetector::check_period, [this] { check_poller(); });
+}
+
+void PortSupervisor::stop()
+{
+	watchdog_.stop();
+}
+
+// One thread answers, and others handle the packets. Either may hang alone.
+void PortSupervisor::check_poller()
+{
+	const bool answers = status_.monitor().poller().status().has_value();
+	(void)context_.loop.post([this, answers] {
+		nw_slow_path *slow_path = context_.enforcer.shared_memory().slow_path;
+		const std::uint32_t ticks = slow_path ? std::atomic_ref(slow_path->polled_ticks).load() : 0;
+		const bool polls = std::exchange(polled_ticks_, ticks) != ticks;
+		Supervisor &supervisor = context_.poller.supervisor;
+		if (!hang_detector_.has_hung(answers && polls, supervisor.restart_count()))
+			return;
+		log::error(answers ? "the poller handles no packets: it is replaced"
+				   : "the poller does not answer: it is replaced");
+		supervisor.renew();
+	});
 }
 
 } // namespace neuwerk::daemon

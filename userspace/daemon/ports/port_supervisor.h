@@ -1,8 +1,10 @@
 // Keeps the data ports configured and the poller running. It does not wait for the store.
 #pragma once
 
+#include "base/loop_thread.h"
 #include "controller/policy/policy_component.h"
 #include "controller/host/host_watch.h"
+#include "controller/supervision/hang_detector.h"
 #include "daemon/ports/port_reconciler.h"
 
 namespace neuwerk::daemon {
@@ -15,6 +17,7 @@ public:
 	PortSupervisor(Context &context, PolicyComponent &policy, Status &status);
 
 	Result<> start(Phase phase) override;
+	void stop() override;
 
 private:
 	[[nodiscard]] PortReconciler::Dependencies reconciler_dependencies();
@@ -23,6 +26,7 @@ private:
 	void reconcile();
 	void choose_gateways();
 	void repair_host_settings();
+	void check_poller(); // on watchdog_
 
 	Context &context_;
 	const DataplaneConfig &config_;
@@ -30,6 +34,9 @@ private:
 	Status &status_;
 	PortReconciler reconciler_;
 	HostWatch link_watch_, route_watch_, settings_watch_;
+	HangDetector hang_detector_;
+	std::uint32_t polled_ticks_ = 0; // at the last check
+	LoopThread watchdog_;            // last: it uses the other members
 };
 
 } // namespace neuwerk::daemon

@@ -86,8 +86,10 @@ DrainProgress Drain::progress()
 	if (context_.config.dataplane.ports.empty())
 		now.open_flows = 0;
 	else if (const auto count =
-			 count_open_flows(status_.monitor().poller(), service_plane_.activity().open_count,
-					  config.drain_idle_s))
+			 service_plane_.count_open_connections().and_then([&](std::uint64_t proxied) {
+				 return count_open_flows(status_.monitor().poller(), proxied,
+							 config.drain_idle_s);
+			 }))
 		now.open_flows = *count;
 	return now;
 }

@@ -15,7 +15,7 @@ class Status;
 struct DrainProgress {
 	DrainReasons reasons;
 	std::int64_t delay_left_s = 0; // of balancer.drain_delay_secs
-	// nullopt: the node is not drained, or the poller does not answer.
+	// nullopt: the node is not drained, or the poller or the proxy does not answer.
 	std::optional<std::uint64_t> open_flows = {};
 
 	[[nodiscard]] bool is_finished() const
@@ -38,6 +38,11 @@ public:
 	// Drains for at most balancer.drain_on_stop_secs, and then runs `stop` on the control thread. Returns
 	// false and does nothing if that key is 0, or if it was called before.
 	[[nodiscard]] bool drain_before(std::function<void()> stop);
+
+	[[nodiscard]] bool is_drained() const // from every thread
+	{
+		return reasons().any();
+	}
 
 	// These are safe from every thread except the control thread.
 	[[nodiscard]] Result<> set_drained(bool is_drained);

@@ -14,7 +14,7 @@ constexpr std::string_view drain_schema = R"({"title": "NodeDrain", "type": "obj
 "reasons": {"type": "array", "items": {"type": "string", "enum": ["operator", "control_plane", "stop"]}},
 "finished": {"type": "boolean", "description": "the node is drained, the delay has passed and no flow is open"},
 "delay_left_secs": {"type": "integer", "description": "the rest of balancer.drain_delay_secs"},
-"open_flows": {"type": ["integer", "null"], "description": "null if the node is not drained or its poller does not answer"},
+"open_flows": {"type": ["integer", "null"], "description": "null if the node is not drained or its poller or proxy does not answer"},
 "open_flows_capped": {"type": "boolean", "description": "counting has stopped at open_flows"},
 "warnings": {"type": "array", "items": {"type": "string"}}}})";
 // clang-format on

@@ -16,8 +16,8 @@ class PollerLink;
 // Counting stops here, so that a drain of a busy node does not list millions of flows each second.
 inline constexpr std::uint64_t open_flow_limit_count = 10'000;
 
-// `proxy_open_count` is the proxy's last report. It counts if the proxy lists nothing, because a busy proxy
-// that does not answer looks like a stopped one. Fails if the poller does not answer.
+// `proxy_open_count` is what the proxy has just reported. It counts if the proxy lists nothing, because a
+// busy proxy that does not answer looks like a stopped one. Fails if the poller does not answer.
 [[nodiscard]] Result<std::uint64_t> count_open_flows(PollerLink &poller, std::uint64_t proxy_open_count,
 						     std::uint32_t idle_s);
 

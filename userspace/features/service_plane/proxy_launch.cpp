@@ -33,6 +33,11 @@ std::vector<std::string> inside_ports_of(const Config &config)
 
 } // namespace
 
+PollerProcess proxy_process_of(const Config &config, std::vector<std::string> command)
+{
+	return {std::move(command), config.paths.run + "/proxy.lock", proxy_socket_of(config)};
+}
+
 ProxyLaunch proxy_launch_of(const Config &config, const Facts &facts, const ProxyLaunch *previous)
 {
 	const auto &proxy = config.of<ProxyConfig>();
@@ -69,8 +74,8 @@ ProxyLaunch proxy_launch_of(const Config &config, const Facts &facts, const Prox
 		}
 	command.insert(command.end(),
 		       {"--log-level", std::string(log::name(config.log_level)), "--tag", tag});
-	return {PollerProcess(std::move(command), paths.run + "/proxy.lock", proxy_socket_of(config)),
-		binary_version.empty() ? "" : tag, binary_version, libraries};
+	return {proxy_process_of(config, std::move(command)), binary_version.empty() ? "" : tag,
+		binary_version, libraries};
 }
 
 v1::ProxySettings proxy_settings_of(const Config &config, const Facts &facts)

@@ -16,6 +16,7 @@ struct ProxyLaunch {
 	std::string binary, libraries; // their identities, which are part of the tag
 };
 
+[[nodiscard]] PollerProcess proxy_process_of(const Config &config, std::vector<std::string> command = {});
 // A new proxy ends the proxied connections, so an updated library waits for a restart of neuwerkd: the
 // libraries of `previous` count while the binary is the same.
 [[nodiscard]] ProxyLaunch proxy_launch_of(const Config &config, const Facts &facts,

@@ -5,6 +5,7 @@
 #include "base/printable.h"
 #include "base/resolver/resolver.h"
 #include "base/text.h"
+#include "controller/config/proxy_socket.h"
 #include "controller/modes/fabric/fabric_node.h"
 #include "features/blocklist/blocklist.h"
 #include "controller/config/proxy_ports.h"
@@ -342,6 +343,13 @@ ServicePlane::Activity ServicePlane::activity() const
 	return {status.open_connections(),
 		std::accumulate(status.refusals().begin(), status.refusals().end(),
 				status.intercepted() + status.relayed() + status.plain_http())};
+}
+
+Result<std::uint64_t> ServicePlane::count_open_connections() const
+{
+	if (!proxy_process_of(context_.config).lock_is_held())
+		return 0;
+	return ProxyClient(proxy_socket_of(context_.config)).status().map(&v1::ProxyStatus::open_connections);
 }
 
 void ServicePlane::add_metrics(MetricsPage &page) const

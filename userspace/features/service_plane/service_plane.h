@@ -52,6 +52,8 @@ public:
 		std::uint64_t open_count, served_count;
 	};
 	[[nodiscard]] Activity activity() const; // of the running proxy
+	// Asks the proxy now. Fails if it runs and does not answer.
+	[[nodiscard]] Result<std::uint64_t> count_open_connections() const;
 
 private:
 	void require(bool is_needed_by_policy);

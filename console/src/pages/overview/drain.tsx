@@ -20,7 +20,7 @@ const REASONS: Record<NodeDrain["reasons"][number], string> = {
 
 function progressOf({ finished, open_flows, open_flows_capped, delay_left_secs }: NodeDrain) {
 	if (finished) return "All flows have ended.";
-	if (open_flows === null) return "The open flows are unknown, because the poller does not answer.";
+	if (open_flows === null) return "The open flows are unknown, because the poller or the proxy does not answer.";
 	const delay = delay_left_secs > 0 ? ` The balancer may send new ones for ${delay_left_secs} s.` : "";
 	return `Open flows: ${open_flows_capped ? "at least " : ""}${exact(open_flows)}.${delay}`;
 }
