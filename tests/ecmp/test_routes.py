@@ -59,6 +59,16 @@ class Routes(unittest.TestCase):
         self.await_withdrawal("SIGKILL", 1)
         self.assert_stays(self.others)
 
+    def test_a_stopped_neuwerkd_keeps_the_route_only_for_the_time_of_a_restart(self) -> None:
+        self.node.announcer.end()
+        self.node.start_announcer(NEUWERK_ANNOUNCE_RESTART_TIMEOUT=6)
+        self.site.await_routes(self.site.nodes)
+        eventually(lambda: "announced" in (self.node.directory / "announce.log").read_text().splitlines()[-1], "it has probed")
+        self.node.stop()
+        self.addCleanup(self.node.launch)
+        self.assert_stays(self.site.nodes, 2)
+        self.await_withdrawal("2 s after a stop", 6)
+
     def test_a_short_pause_of_neuwerkd_keeps_the_route_and_a_hang_withdraws_it(self) -> None:
         os.kill(self.node.daemon.pid, signal.SIGSTOP)
         self.addCleanup(os.kill, self.node.daemon.pid, signal.SIGCONT)
@@ -81,7 +91,7 @@ class Routes(unittest.TestCase):
         self.await_withdrawal("the end of BIRD", 1)
         self.node.start_bird()
         self.site.await_routes(self.site.nodes)
-        self.node.stop()
+        self.node.daemon.kill()
         self.addCleanup(self.node.launch)
         self.node.bird.kill()
         self.node.start_bird()
@@ -157,6 +167,7 @@ class Routes(unittest.TestCase):
 
     def test_wrong_settings_are_refused_with_their_name(self) -> None:
         for host, program, setting in ((self.node.gate, "neuwerk-announce", "NEUWERK_ANNOUNCE_TIMEOUT=5s"),
+                                       (self.node.gate, "neuwerk-announce", "NEUWERK_ANNOUNCE_RESTART_TIMEOUT=1m"),
                                        (self.site.router, "neuwerk-resilient-ecmp", "ECMP_BUCKETS=65536"),
                                        (self.site.router, "neuwerk-resilient-ecmp", "ECMP_IDLE_TIMER=2m")):
             done = host.run("env", setting, SHIPPED / program, timeout=10)

@@ -23,6 +23,12 @@ constexpr auto notify_period = 1s;
 // Load balancers see /ready fail for this long before the listeners close.
 constexpr auto drain_pause = 250ms;
 
+// Exists from a planned stop until the end of the next start. neuwerk-announce keeps the route meanwhile.
+std::string stop_marker(const Config &config)
+{
+	return config.paths.socket + ".stopped";
+}
+
 } // namespace
 
 Daemon::Daemon(const std::string &config_path, const Config &config, Enforcer &enforcer,
@@ -49,6 +55,7 @@ Result<> Daemon::run()
 	if (const auto started = start(); !started)
 		return context_.startup.is_stopping ? Result<>() : started;
 	has_started_ = true;
+	(void)files_.remove(stop_marker(context_.config));
 	if (context_.startup.is_stopping)
 		shut_down();
 	else
@@ -130,6 +137,8 @@ void Daemon::stop_now()
 void Daemon::shut_down()
 {
 	context_.notify.stopping();
+	if (const auto written = write_whole(files_, stop_marker(context_.config), ""); !written)
+		log::warning(written.error().what);
 	registry_->drain();
 	loop_.after(drain_pause, [this] {
 		// Open requests still need the loop, so another thread waits for them.
