@@ -70,6 +70,7 @@ add_library(nw_appliance_simulator STATIC
 	${controller}/config/config_reader.cpp
 	${controller}/config/config_toml.cpp
 	${controller}/config/config_types.cpp
+	${controller}/config/gateway_defaults.cpp
 	${controller}/host/address_conflicts.cpp
 	${controller}/host/data_port_state.cpp
 	${controller}/host/uplinks.cpp

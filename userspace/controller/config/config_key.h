@@ -69,7 +69,9 @@ using ConfigKeys = std::vector<ConfigKey>; // in the order of reading; a mapping
 
 // Reads the keys whose paths start with `prefix`, which is empty or ends with a dot.
 void read_keys(ConfigReader &mapping, const ConfigKeys &keys, const std::string &prefix = {});
-[[nodiscard]] std::string explain_keys(const ConfigKeys &keys, const ConfigReader::Written &written);
+// Without `written`, no line has a comment with its origin.
+[[nodiscard]] std::string explain_keys(const ConfigKeys &keys,
+				       const std::optional<ConfigReader::Written> &written);
 // Returns the values of one entry of a list: "{name: a, tls: {port: 1}}". A new line starts at each key in
 // `breaks`.
 [[nodiscard]] std::string yaml_entry(const ConfigKeys &keys, const std::vector<std::string> &breaks = {});

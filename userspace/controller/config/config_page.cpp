@@ -72,7 +72,7 @@ std::string origin_of(const ConfigKey &key, const std::string &shown_path,
 
 } // namespace
 
-std::string explain_keys(const ConfigKeys &keys, const ConfigReader::Written &written)
+std::string explain_keys(const ConfigKeys &keys, const std::optional<ConfigReader::Written> &written)
 {
 	std::string out, previous;
 	for (const ConfigKey &key : shown_keys(keys)) {
@@ -89,8 +89,11 @@ std::string explain_keys(const ConfigKeys &keys, const ConfigReader::Written &wr
 			start = dot + 1;
 		}
 		line += text(path.substr(start), ": ", *key.value.shown);
-		line.resize(std::max(line.size() + 1, comment_column), ' ');
-		out += text(line, "# ", origin_of(key, path, written), '\n');
+		if (written) {
+			line.resize(std::max(line.size() + 1, comment_column), ' ');
+			line += "# " + origin_of(key, path, *written);
+		}
+		out += line + '\n';
 		previous = path;
 	}
 	return out;

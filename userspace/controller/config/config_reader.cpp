@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "controller/config/config_toml.h"
 #include "base/yaml/tree.h"
+#include "controller/config/gateway_defaults.h"
 
 #include <algorithm>
 #include <optional>
@@ -132,8 +133,8 @@ Result<ConfigReader> ConfigReader::parse(std::string_view bytes)
 		return tl::unexpected(root.error());
 	auto node = std::make_unique<Node>();
 	node->text_of_file = std::make_shared<const std::string>(*decoded);
-	node->root = *root;
-	node->mapping = root->get();
+	node->root = with_gateway_defaults(*root);
+	node->mapping = node->root.get();
 	return ConfigReader(std::move(node));
 }
 

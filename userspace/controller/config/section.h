@@ -17,6 +17,8 @@ struct ConfigSection {
 // Returns the keys of the core and of the sections with their defaults, for the manual and the schema.
 // They cannot be read.
 [[nodiscard]] ConfigKeys declared_keys(ConfigSections sections);
+// The same with the values of this configuration.
+[[nodiscard]] ConfigKeys shown_keys_of(Config config);
 
 [[nodiscard]] inline tl::unexpected<Error> refuse(std::string what)
 {
