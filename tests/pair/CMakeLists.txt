@@ -8,7 +8,7 @@ nw_test(pair_simulator_test SOURCES inspection_test.cpp records_test.cpp seeds_t
 nw_live_programs(pair)
 nw_variant_cases(pair_connections "Faults*")
 nw_variant_cases(pair_lifecycle "Slow*")
-nw_variants(pair_networks pair_rotation pair_unicast)
+nw_variants(pair_interference pair_networks pair_rotation pair_unicast)
 nw_start_first(pair_availability)
 
 # tests/simulator/mutants.cmake links these. A mutant replaces one object, so the module is compiled without unity batches.

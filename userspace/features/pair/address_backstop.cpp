@@ -27,15 +27,16 @@ bool has_marker(const Address &marker)
 	return listed && std::ranges::count(*listed, marker, &netlink::InterfaceAddress::address) != 0;
 }
 
+// A foreign speaker may answer for an outside address.
 bool AddressBackstop::are_unclaimed(const std::vector<FloatingAddress> &floating, const Facts &ports,
-				    Instant now)
+				    bool hears_stranger, Instant now)
 {
 	if (now - probed_at_ >= probe_period) {
 		probed_at_ = now;
 		probes_.clear();
 		for (const FloatingAddress &each : floating)
-			if (each.address.is_ipv4() && link_fault(ports[each.port]).empty() &&
-			    probes_.size() < probe_limit_count)
+			if (each.address.is_ipv4() && (each.is_inside || !hears_stranger) &&
+			    link_fault(ports[each.port]).empty() && probes_.size() < probe_limit_count)
 				probes_.emplace_back(ports[each.port], each.address);
 	}
 	return now - probed_at_ >= probe_time &&
@@ -60,7 +61,7 @@ void AddressBackstop::report(const std::string &line)
 }
 
 void AddressBackstop::apply(AddressGuard::Action action, const std::vector<FloatingAddress> &floating,
-			    const Facts &ports, Instant now)
+			    const Facts &ports, bool hears_stranger, Instant now)
 {
 	using Action = AddressGuard::Action;
 	announce(floating, ports, now);
@@ -70,7 +71,8 @@ void AddressBackstop::apply(AddressGuard::Action action, const std::vector<Float
 	}
 	if (action == Action::none)
 		return last_report_.clear();
-	if (action == Action::claim && !options_.is_in_cloud && !are_unclaimed(floating, ports, now))
+	if (action == Action::claim && !options_.is_in_cloud &&
+	    !are_unclaimed(floating, ports, hears_stranger, now))
 		return;
 	const bool removes = action == Action::remove;
 	announcements_left_ = removes ? 0 : announcement_count;
@@ -90,7 +92,7 @@ void AddressBackstop::apply(AddressGuard::Action action, const std::vector<Float
 			outcome = std::move(changed);
 	}
 	report(!outcome  ? outcome.error().what
-	       : removes ? "the peer is active, so neuwerkd has removed the floating addresses"
+	       : removes ? "the peer is active or takes over, so neuwerkd has removed the floating addresses"
 	       : action == Action::claim ? "keepalived is the master on neither node, so neuwerkd has added "
 					   "the floating addresses"
 					 : "neuwerkd has restored a floating address");

@@ -19,11 +19,11 @@ public:
 	explicit AddressBackstop(Options options) : options_(options) {}
 
 	void apply(AddressGuard::Action action, const std::vector<FloatingAddress> &floating,
-		   const Facts &ports, Instant now);
+		   const Facts &ports, bool hears_stranger, Instant now);
 
 private:
 	[[nodiscard]] bool are_unclaimed(const std::vector<FloatingAddress> &floating, const Facts &ports,
-					 Instant now);
+					 bool hears_stranger, Instant now);
 	void announce(const std::vector<FloatingAddress> &floating, const Facts &ports, Instant now);
 	void report(const std::string &line);
 

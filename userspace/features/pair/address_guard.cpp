@@ -1,4 +1,4 @@
-// Applies the three rules of the header with their delays.
+// Applies the rules of the header with their delays.
 #include "features/pair/address_guard.h"
 
 namespace neuwerk::daemon {
@@ -18,6 +18,8 @@ Action wanted_action(const AddressGuard::Inputs &inputs)
 		return inputs.lacks_any && !inputs.hears_master ? Action::add : Action::none;
 	if (inputs.has_any && (inputs.hears_master || (inputs.is_peer_active && inputs.yields_to_peer)))
 		return Action::remove;
+	if (inputs.has_any && inputs.hears_stranger && inputs.resigns)
+		return Action::remove;
 	if (inputs.hears_master || inputs.is_peer_active)
 		return Action::none;
 	if (inputs.has_any)
@@ -27,6 +29,9 @@ Action wanted_action(const AddressGuard::Inputs &inputs)
 
 Duration delay_of(Action action, const AddressGuard::Inputs &inputs)
 {
+	if (inputs.hears_stranger &&
+	    (action == Action::claim || (action == Action::remove && inputs.resigns)))
+		return action == Action::claim && inputs.yields_to_peer ? first_claim_delay : Duration();
 	if (action == Action::claim)
 		return inputs.yields_to_peer ? second_claim_delay : first_claim_delay;
 	if (action == Action::remove)

@@ -4,7 +4,9 @@
 //   2. This node has them although its keepalived is not the master, and the peer is active: remove them.
 //      A killed keepalived leaves them behind.
 //   3. No node has them: claim them, unless another machine answers ARP for them. keepalived may be stopped
-//      on both nodes, and it cannot become the master while one of its interfaces does not exist.
+//      on both nodes, and it cannot become the master while one of its interfaces does not exist. It also
+//      yields to a foreign speaker on an uplink.
+//   4. This node has them beside a foreign speaker, and resigns: remove them.
 #pragma once
 
 #include "base/clock.h"
@@ -24,6 +26,8 @@ public:
 		bool is_peer_active = false; // as the peer reports
 		bool yields_to_peer = false; // if both have the addresses, or if neither has them
 		bool may_take_over = false;
+		bool hears_stranger = false; // VRRP from a machine that is not the peer
+		bool resigns = false;
 	};
 
 	// An action is due once its condition has held for a while, because keepalived may be about to act.

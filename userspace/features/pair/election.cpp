@@ -18,6 +18,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration inspection_period = 500ms, keepalived_timeout = 3s, master_timeout = 400ms;
+constexpr Duration foreign_timeout = 4s;         // Most routers advertise once a second.
 constexpr Duration control_thread_timeout = 10s; // It may be compiling a large policy.
 // After a boot, the node waits this long for a peer that is booting too, and then for that peer's policy.
 constexpr Duration boot_peer_timeout = 3s, boot_policy_timeout = 15s;
@@ -173,6 +174,37 @@ bool Election::hears_master() const
 	return master_heard_ != Instant() && context_.clock.now() - master_heard_ < master_timeout;
 }
 
+std::string Election::foreign_speaker() const
+{
+	const bool is_heard =
+		foreign_heard_ != Instant() && context_.clock.now() - foreign_heard_ < foreign_timeout;
+	return is_heard ? format_address(foreign_speaker_) : "";
+}
+
+// Until the peer has reported its addresses, every sender may be the peer.
+void Election::listen(const PairStatus &pair, v1::PairState &own, Instant now)
+{
+	const auto &config = context_.config.of<PairConfig>();
+	own.clear_vrrp_sources();
+	for (const DataPortState &port : ports_)
+		for (const auto &each : port.addresses)
+			if (std::ranges::count(vrrp_indexes_, port.index) != 0 && each.address.is_ipv4() &&
+			    std::ranges::count(floating_, each.address, &FloatingAddress::address) == 0)
+				own.add_vrrp_sources(each.address.to_ipv4());
+	if (pair.peer)
+		peer_sources_.assign(pair.peer->vrrp_sources().begin(), pair.peer->vrrp_sources().end());
+	for (const Address &sender :
+	     listener_.poll(vrrp_indexes_, config.router_id,
+			    config.is_unicast ? std::optional(config.peer) : std::nullopt))
+		if (sender == config.peer || peer_sources_.empty() ||
+		    std::ranges::count(peer_sources_, sender.to_ipv4()) != 0) {
+			master_heard_ = now;
+		} else {
+			foreign_speaker_ = sender;
+			foreign_heard_ = now;
+		}
+}
+
 std::string Election::missing_address() const
 {
 	for (const FloatingAddress &each : floating_)
@@ -181,7 +213,7 @@ std::string Election::missing_address() const
 	return {};
 }
 
-void Election::guard_addresses(const PairStatus &pair, const v1::PairState &own, Instant now)
+void Election::guard_addresses(const PairStatus &pair, const v1::PairState &own, bool resigns, Instant now)
 {
 	// Another configuration has no marker, or has other addresses.
 	const bool runs = own.keepalived() == v1::PairState::RUNNING;
@@ -196,19 +228,18 @@ void Election::guard_addresses(const PairStatus &pair, const v1::PairState &own,
 		.yields_to_peer = peer ? peer->priority() > priority_ ||
 						  (!runs && peer->keepalived() != v1::PairState::SILENT)
 				       : own.node() != 1,
-		.may_take_over = priority_ != 0 && !context_.startup.is_stopping};
+		.may_take_over = priority_ != 0 && !context_.startup.is_stopping,
+		.hears_stranger = !foreign_speaker().empty(),
+		.resigns = resigns};
 	backstop_.apply(guard_.update(is_known ? inputs : AddressGuard::Inputs(), now), floating_, ports_,
-			now);
+			inputs.hears_stranger, now);
 }
 
 void Election::update(const Inputs &inputs, v1::PairState &own)
 {
 	const Instant now = context_.clock.now();
 	follow_ports();
-	const auto &config = context_.config.of<PairConfig>();
-	if (listener_.poll(vrrp_indexes_, config.router_id,
-			   config.is_unicast ? std::optional(config.peer) : std::nullopt))
-		master_heard_ = now;
+	listen(inputs.pair, own, now);
 	own.set_is_active(has_floating_address());
 	own.set_keepalived(keepalived_state(now));
 	own.set_policy(policy_identity());
@@ -227,15 +258,19 @@ void Election::update(const Inputs &inputs, v1::PairState &own)
 	const auto &peer = inputs.pair.peer;
 	const PolicyLead lead = lead_.update(
 		{own.policy(), peer ? std::optional(peer->policy()) : std::nullopt, inputs.is_peer_up}, now);
-	rank_.update({.is_first = own.node() == 1,
-		      .is_active = own.is_active(),
-		      .is_in_sync = inputs.pair.is_in_sync() && inputs.has_records,
-		      .is_in_maintenance = inputs.is_in_maintenance,
-		      .link_faults = link_faults_.weight,
-		      .probed_faults = inspection->faults.weight,
-		      // A staged rollout gives two data planes different policies on purpose.
-		      .lead = peer && context_.config.subscription ? PolicyLead::none : lead},
-		     now);
+	rank_.update(
+		{.is_first = own.node() == 1,
+		 .is_active = own.is_active(),
+		 .is_in_sync = inputs.pair.is_in_sync() && inputs.has_records,
+		 .is_in_maintenance = inputs.is_in_maintenance,
+		 .lag = std::max<Duration>(std::chrono::milliseconds(inputs.pair.sharing.lag_ms()),
+					   inputs.pair.peer_age),
+		 .started_count = context_.enforcer.poller_verdicts()[NW_VERDICT_forwarded_by_poller].packets,
+		 .link_faults = link_faults_.weight,
+		 .probed_faults = inspection->faults.weight,
+		 // A staged rollout gives two data planes different policies on purpose.
+		 .lead = peer && context_.config.subscription ? PolicyLead::none : lead},
+		now);
 	const bool resigns = resignation_.update(
 		{.is_active = own.is_active(),
 		 .is_peer_better = peer && peer->is_ready() && peer->keepalived() == v1::PairState::RUNNING &&
@@ -250,7 +285,7 @@ void Election::update(const Inputs &inputs, v1::PairState &own)
 		for (const std::string &cause : *causes)
 			if (static_cast<std::size_t>(own.faults_size()) < cause_limit_count)
 				own.add_faults(cause);
-	guard_addresses(inputs.pair, own, now);
+	guard_addresses(inputs.pair, own, resigns, now);
 }
 
 } // namespace neuwerk::daemon

@@ -46,6 +46,8 @@ public:
 		return fault_weight_;
 	}
 	[[nodiscard]] bool hears_master() const;
+	// Returns the address of another machine that advertises the pair's router id. Empty: there is none.
+	[[nodiscard]] std::string foreign_speaker() const;
 	[[nodiscard]] std::string missing_address() const; // that the active node lacks; empty: none
 
 private:
@@ -62,12 +64,13 @@ private:
 	[[nodiscard]] std::optional<api::Response>
 	answer_keepalived(const std::string &path); // on any thread
 	void follow_ports();
+	void listen(const PairStatus &pair, v1::PairState &own, Instant now);
 	[[nodiscard]] bool has_floating_address() const;
 	[[nodiscard]] std::string policy_identity();
 	[[nodiscard]] bool may_take_over(const Inspection &inspection, const Inputs &inputs, Instant now);
 	[[nodiscard]] v1::PairState::Keepalived keepalived_state(Instant now) const;
 	void write_priority(unsigned priority);
-	void guard_addresses(const PairStatus &pair, const v1::PairState &own, Instant now);
+	void guard_addresses(const PairStatus &pair, const v1::PairState &own, bool resigns, Instant now);
 
 	Context &context_;
 	const PolicyController &policy_;
@@ -86,7 +89,9 @@ private:
 	std::vector<std::uint32_t> vrrp_indexes_;
 	NodeFaults link_faults_;
 	std::string enforced_policy_, write_fault_;
-	Instant started_{}, master_heard_{};
+	std::vector<std::uint32_t> peer_sources_; // of its last report; empty: unknown
+	Address foreign_speaker_;
+	Instant started_{}, master_heard_{}, foreign_heard_{};
 	unsigned priority_ = 0, fault_weight_ = 0;
 	bool has_booted_ = false, has_started_ = false;
 

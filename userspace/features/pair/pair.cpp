@@ -194,6 +194,7 @@ PairStatus Pair::status_on_loop() const
 	PairStatus now = shared_status();
 	now.own.set_is_in_maintenance(is_in_maintenance_);
 	now.hears_master = election_.hears_master();
+	now.foreign_speaker = election_.foreign_speaker();
 	if (!own_.is_active() && !election_.has_state() && now.is_in_sync())
 		now.missing_records = missing_records();
 	if (own_.is_active())

@@ -3,6 +3,7 @@
 
 #include "base/printable.h"
 #include "base/text.h"
+#include "controller/config/common_settings.h"
 
 #include <boost/json.hpp>
 
@@ -89,16 +90,8 @@ bool PairStatus::is_in_sync() const
 
 std::vector<std::string> PairStatus::differences() const
 {
-	if (!peer)
-		return {};
-	std::vector<std::string> found;
-	for (const auto &[key, ours] : own.settings())
-		if (const auto theirs = peer->settings().find(key);
-		    theirs != peer->settings().end() && theirs->second != ours)
-			found.push_back(printable(
-				text(key, " is ", ours, " here, but ", theirs->second, " on the peer")));
-	std::ranges::sort(found);
-	return found;
+	return peer ? setting_differences(own.settings(), peer->settings(), "the peer")
+		    : std::vector<std::string>();
 }
 
 std::vector<std::string> PairStatus::warnings() const
@@ -109,6 +102,11 @@ std::vector<std::string> PairStatus::warnings() const
 	if (peer && peer->is_active() == own.is_active())
 		all.emplace_back(own.is_active() ? "both nodes are active: VRRP does not pass between them"
 						 : "no node is active: check that keepalived runs");
+	if (!foreign_speaker.empty())
+		all.push_back(
+			text("the machine ", foreign_speaker,
+			     " uses the pair's VRRP router id, so a failover may be slow: stop it, or run "
+			     "`neuwerkctl pair setup --router-id` with another id on both nodes"));
 	if (!missing_records.empty())
 		all.push_back("this node takes over only if the peer fails, because it lacks " +
 			      missing_records);

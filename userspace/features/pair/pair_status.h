@@ -23,6 +23,7 @@ struct PairStatus {
 	std::string missing_address;                    // a floating address that the active node lacks
 	std::string missing_records;                    // what the standby waits for beside the flows
 	bool hears_master = false;                      // VRRP from the peer
+	std::string foreign_speaker;                    // the address of one that uses the pair's router id
 	std::string peer_endpoint;                      // in the fabric
 	std::string peer_setup;                         // the command that sets up a replacement of the peer
 	std::optional<takeover::TakeoverStatus> routes; // with a route takeover

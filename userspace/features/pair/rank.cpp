@@ -11,8 +11,10 @@ using namespace std::chrono_literals;
 
 constexpr Duration link_fault_delay = 300ms, probed_fault_delay = 1500ms;
 constexpr Duration active_recovery_delay = 1s, standby_recovery_delay = 2500ms;
-constexpr Duration in_sync_delay = 1s; // before node 1 takes the addresses back
-constexpr Duration serving_delay = 2s; // An isolated node that is reconnected meets its peer sooner.
+constexpr Duration in_sync_delay = 1s;  // before node 1 takes the addresses back
+constexpr Duration serving_delay = 2s;  // An isolated node that is reconnected meets its peer sooner.
+constexpr Duration silent_lag = 300ms;  // more than the heartbeat of flow sharing
+constexpr Duration silence_notice = 1s; // VRRP may notice a silent peer before the lag shows it.
 
 constexpr unsigned tie_count = 3;
 constexpr unsigned exact_fault_limit = 20, faults_per_further_level = 8;
@@ -21,8 +23,8 @@ struct Band {
 	unsigned lowest, level_count;
 };
 // The configuration of releases up to 9c8df257 gives a healthy node 100 or more, and any other 90 or less.
-constexpr Band unable{2, 4}, stateless{14, 4}, in_maintenance{86, 4}, normal{100, 43}, leading{229, 4},
-	just_changed{241, 4};
+constexpr Band unable{2, 4}, stateless{14, 4}, in_maintenance{86, 4}, normal{100, 43}, ahead{229, 1},
+	leading{232, 3}, just_changed{241, 4};
 static_assert(leading.lowest - Rank::without_daemon_weight <= in_maintenance.lowest);
 static_assert(just_changed.lowest + tie_count * just_changed.level_count <= Rank::limit);
 
@@ -57,7 +59,20 @@ void Rank::update(const Inputs &inputs, Instant now)
 	if (inputs.is_in_sync || is_serving_.value != 0 || (is_serving && now < state_until_))
 		state_until_ = now + state_lifetime;
 	has_state_ = now < state_until_;
+	follow_flow_lead(inputs, now);
 	priority_ = priority_of(inputs);
+}
+
+void Rank::follow_flow_lead(const Inputs &inputs, Instant now)
+{
+	if (!inputs.is_active) {
+		standby_at_ = now;
+		started_as_standby_ = inputs.started_count;
+	} else if (inputs.lag < silent_lag && now - standby_at_ >= silence_notice) {
+		started_as_standby_.reset();
+	}
+	is_ahead_ = started_as_standby_ && inputs.started_count != *started_as_standby_ &&
+		    inputs.lag >= silent_lag && !inputs.is_in_maintenance;
 }
 
 unsigned Rank::priority_of(const Inputs &inputs) const
@@ -65,6 +80,7 @@ unsigned Rank::priority_of(const Inputs &inputs) const
 	const Band band = !can_serve()                              ? unable
 			  : inputs.lead == PolicyLead::just_changed ? just_changed
 			  : inputs.lead == PolicyLead::newer        ? leading
+			  : is_ahead_                               ? ahead
 			  : !has_state_                             ? stateless
 			  : inputs.is_in_maintenance                ? in_maintenance
 								    : normal;

@@ -5,6 +5,8 @@
 //   1. It can serve: it has a poller, an inside network and a working uplink. In a cloud, it also has
 //      the routes, or can move them.
 //   2. It has a policy that the peer lacks. Between two such nodes, a change in the last seconds wins.
+//      Next comes a node that has taken over from a silent peer, and has flows that the peer lacks. That
+//      peer may only have been paused, and then still has its old priority.
 //   3. It has the state of the pair: it is in sync, was so a moment ago, or has been serving.
 //   4. It is not in maintenance.
 //   5. Its faults weigh less.
@@ -17,6 +19,7 @@
 #include "base/clock.h"
 
 #include <cstdint>
+#include <optional>
 
 namespace neuwerk::daemon {
 
@@ -34,8 +37,10 @@ public:
 
 	struct Inputs {
 		bool is_first = false, is_active = false, is_in_sync = false, is_in_maintenance = false;
-		unsigned link_faults = 0;   // The kernel reports them at once.
-		unsigned probed_faults = 0; // Probes find them, or they end by themselves.
+		Duration lag{};                  // since the peer was heard, or last had all flows
+		std::uint64_t started_count = 0; // grows with each flow that this node starts
+		unsigned link_faults = 0;        // The kernel reports them at once.
+		unsigned probed_faults = 0;      // Probes find them, or they end by themselves.
 		PolicyLead lead = PolicyLead::none;
 	};
 
@@ -73,12 +78,14 @@ private:
 		Instant since{};
 		void follow(unsigned measured, Duration increase_delay, Duration decrease_delay, Instant now);
 	};
+	void follow_flow_lead(const Inputs &inputs, Instant now);
 	[[nodiscard]] unsigned priority_of(const Inputs &inputs) const;
 
 	Delayed link_faults_, probed_faults_, is_in_sync_, is_serving_;
-	Instant state_until_{};
+	Instant state_until_{}, standby_at_{};
 	unsigned last_link_faults_ = 0, priority_ = 0;
-	bool has_state_ = false;
+	std::optional<std::uint64_t> started_as_standby_; // until the peer is heard after a takeover
+	bool has_state_ = false, is_ahead_ = false;
 };
 
 } // namespace neuwerk::daemon

@@ -132,3 +132,23 @@ TEST_CASE("a node whose neuwerkd does not answer ranks below maintenance, and ab
 	pair.run(1min);
 	CHECK(pair.ranks[1].priority() < without_daemon);
 }
+
+TEST_CASE("a paused node gets the addresses back only with the flows that its peer has started")
+{
+	for (const std::uint64_t started_count : {0U, 5U}) {
+		RankedPair pair;
+		const unsigned paused_priority = pair.ranks[0].priority();
+		Rank::Inputs second{.is_active = true, .lag = 200ms};
+		const auto outranks_after = [&](Duration lag) {
+			second.lag = lag;
+			pair.ranks[1].update(second, pair.now += 100ms);
+			return pair.ranks[1].priority() > paused_priority;
+		};
+		CHECK_FALSE(outranks_after(250ms));
+		second.started_count = started_count;
+		for (int step = 0; step < 200; step++)
+			CHECK(outranks_after(350ms + step * 100ms) == (started_count != 0));
+		CHECK_FALSE(outranks_after(20ms));
+		CHECK_FALSE(outranks_after(5s)); // Only a takeover makes it lead.
+	}
+}

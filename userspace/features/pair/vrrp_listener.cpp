@@ -47,8 +47,8 @@ bool is_master_advertisement(std::string_view packet, std::uint32_t router_id,
 	       byte(start) == version_3_advertisement && byte(start + 1) == router_id && byte(start + 2) != 0;
 }
 
-bool VrrpListener::poll(const std::vector<std::uint32_t> &interface_indexes, std::uint32_t router_id,
-			const std::optional<Address> &unicast_peer)
+std::set<Address> VrrpListener::poll(const std::vector<std::uint32_t> &interface_indexes,
+				     std::uint32_t router_id, const std::optional<Address> &unicast_peer)
 {
 	std::erase_if(sockets_, [&](const auto &each) {
 		return !each.second || std::ranges::count(interface_indexes, each.first) == 0;
@@ -56,17 +56,20 @@ bool VrrpListener::poll(const std::vector<std::uint32_t> &interface_indexes, std
 	for (const std::uint32_t index : interface_indexes)
 		if (index != 0 && !sockets_.contains(index))
 			sockets_.emplace(index, open_vrrp_socket(index));
-	bool is_heard = false;
+	std::set<Address> senders;
 	std::array<char, 128> packet{};
 	for (const auto &[index, raw] : sockets_)
 		for (int count = 0; count < read_limit_count; count++) {
 			const ssize_t bytes = recv(raw.get(), packet.data(), packet.size(), 0);
 			if (bytes < 0)
 				break;
-			is_heard |= is_master_advertisement({packet.data(), static_cast<std::size_t>(bytes)},
-							    router_id, unicast_peer);
+			iphdr header{};
+			std::memcpy(&header, packet.data(), sizeof header);
+			if (is_master_advertisement({packet.data(), static_cast<std::size_t>(bytes)},
+						    router_id, unicast_peer))
+				senders.insert(ipv4(ntohl(header.saddr)));
 		}
-	return is_heard;
+	return senders;
 }
 
 } // namespace neuwerk::daemon

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <vector>
 
@@ -19,9 +20,11 @@ namespace neuwerk::daemon {
 
 class VrrpListener {
 public:
-	// Returns true if an advertisement has arrived on one of these interfaces since the last call.
-	[[nodiscard]] bool poll(const std::vector<std::uint32_t> &interface_indexes, std::uint32_t router_id,
-				const std::optional<Address> &unicast_peer);
+	// Returns the senders of the advertisements that have arrived on these interfaces since the last
+	// call.
+	[[nodiscard]] std::set<Address> poll(const std::vector<std::uint32_t> &interface_indexes,
+					     std::uint32_t router_id,
+					     const std::optional<Address> &unicast_peer);
 
 private:
 	std::map<std::uint32_t, Fd> sockets_; // by ifindex
