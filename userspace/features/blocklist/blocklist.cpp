@@ -7,6 +7,8 @@
 #include "base/timestamps.h"
 #include "features/blocklist/exemptions.h"
 #include "features/blocklist/blocked_hosts.h"
+#include "features/blocklist/stored_blocks.h"
+#include "store/records/records.h"
 #include "controller/modes/raft/cluster_node.h"
 #include "controller/component/context.h"
 #include "controller/component/metrics_page.h"
@@ -71,17 +73,13 @@ Blocklist::Blocklist(Context &context, AddressSets &sets, ClusterNode &cluster, 
 	       std::bind_front(&Blocklist::exemptions, this),
 	       std::bind_front(&BlockedHosts::widened, hosts_.get()))
 {
-	const auto warn = [this](EmittedEvent &event) {
-		if (cluster_.cluster() || context_.config.subscription)
-			event.warnings.emplace_back(
-				"it applies only to this node: sharing blocks requires a fabric");
-	};
+	const auto share = std::bind_front(&Blocklist::share_with_cluster, this);
 	fabric.events().add_topics({{.name = topic::block,
 				     .check = std::bind_front(&Blocklist::check_block, this),
-				     .on_local = warn},
+				     .on_emitted = share},
 				    {.name = topic::unblock,
 				     .check = std::bind_front(&Blocklist::check_unblock, this),
-				     .on_local = warn}});
+				     .on_emitted = share}});
 }
 
 Blocklist::~Blocklist() = default;
@@ -90,12 +88,41 @@ Result<> Blocklist::start(Phase phase)
 {
 	if (phase == Phase::enforce && !follower_.joinable())
 		follower_ = std::jthread(std::bind_front(&Blocklist::follow_hosts, this));
+	if (phase == Phase::connect && cluster_.cluster() && !stored_) {
+		stored_ = std::make_unique<StoredBlocks>(fabric_.event_log(), cluster_.store());
+		writer_.start(follow_period, [this] { stored_->write_missing(); });
+	}
 	return {};
+}
+
+// A member of an earlier release has stored no report, and ignores the record.
+void Blocklist::share_with_cluster(EmittedEvent &event)
+{
+	if (context_.config.subscription && event.fabrics.empty())
+		event.warnings.emplace_back("it applies only to this node: sharing blocks requires a fabric");
+	if (!stored_)
+		return;
+	event.is_committed = stored_->commit(event.restriction.subject);
+	if (!event.fabrics.empty())
+		return;
+	if (!event.is_committed)
+		event.warnings.emplace_back("the cluster has not committed it, so it applies only to this "
+					    "node for now: check `neuwerkctl cluster info`");
+	const auto nodes = cluster_.cluster()->state().value_or(api::ClusterState()).nodes;
+	for (const api::ClusterNode &node : nodes)
+		if (!node.is_self && node.version != context_.version &&
+		    !cluster_.store()
+			     .get(text(records::key::member_reports, node.node_id))
+			     .value_or(std::nullopt))
+			event.warnings.push_back(
+				text("the member at ", node.endpoint, " may ignore it until it is upgraded"));
 }
 
 void Blocklist::stop()
 {
 	follower_ = {};
+	writer_.stop();
+	stored_.reset();
 }
 
 void Blocklist::add_metrics(MetricsPage &page) const

@@ -1,6 +1,8 @@
-// Blocks addresses temporarily on all nodes of a fabric, with the events block.ip and unblock.ip.
+// Blocks addresses temporarily on all nodes of a fabric or a Raft cluster, with the events block.ip and
+// unblock.ip.
 #pragma once
 
+#include "base/loop_thread.h"
 #include "features/blocklist/block_applier.h"
 #include "controller/component/component.h"
 
@@ -10,6 +12,7 @@ class AddressSets;
 class BlockedHosts;
 class ClusterNode;
 class FabricNode;
+class StoredBlocks;
 struct ConfigSection;
 struct Context;
 struct EmittedEvent;
@@ -50,6 +53,7 @@ private:
 	[[nodiscard]] Result<> check_unblock(const EventRequest &request, EmittedEvent &event) const;
 	[[nodiscard]] Result<> check_host(const Address &address, const EventRequest &request,
 					  EmittedEvent &event) const;
+	void share_with_cluster(EmittedEvent &event);
 	void follow_hosts(const std::stop_token &stop);
 	void warn_of_older_members(const EventRequest &request, EmittedEvent &event) const;
 	[[nodiscard]] Result<> enforce(std::span<const dataplane::Block> table);
@@ -63,6 +67,8 @@ private:
 	std::optional<std::vector<Entry>> enforced_;
 	const std::unique_ptr<BlockedHosts> hosts_;
 	BlockApplier applier_;
+	std::unique_ptr<StoredBlocks> stored_; // in a Raft cluster, from the phase `connect` on
+	LoopThread writer_;
 	std::jthread follower_; // last: it uses the other members
 };
 

@@ -74,6 +74,8 @@ inline constexpr std::string_view node_root_keys = "cluster/crk/";        // + n
 inline constexpr std::string_view token_root_keys = "cluster/crk_kid/";   // + kid
 inline constexpr std::string_view join_nonces = "cluster/join_nonces/";   // + nonce, hex
 inline constexpr std::string_view bootstrap_uses = "cluster/token_uses/"; // + kid
+inline constexpr std::string_view member_reports = "cluster/reports/";    // + node UUID
+inline constexpr std::string_view blocks = "cluster/blocks/";             // + network
 inline constexpr std::string_view plan = "cluster/plan";
 inline constexpr std::string_view margin = "cluster/margin";
 
@@ -99,6 +101,7 @@ inline constexpr std::string_view leaderless_joined = "leaderless/joined";
 inline constexpr std::string_view leaderless_versions = "leaderless/version/"; // + id
 inline constexpr std::string_view leaderless_contents = "leaderless/content/"; // + id, "/", a record's key
 inline constexpr std::string_view leaderless_members = "leaderless/member/";   // + id in the fabric
+inline constexpr std::string_view forgotten_members = "leaderless/forgotten/"; // + id in the fabric
 inline constexpr std::string_view acknowledged_conflicts = "leaderless/acknowledged/"; // + id
 
 inline constexpr std::string_view migration = "migration/local-seed-v1";
@@ -194,6 +197,8 @@ inline constexpr std::array kinds = {
 	Kind{key::join_nonces,              "nonce of a join request",               Form::text,     Maker::neuwerkd, false, false, ""},
 	Kind{key::bootstrap_uses,           "count of joins by a bootstrap token",   Form::number,   Maker::neuwerkd, false, false, ""},
 	Kind{key::plan,                     "membership change in progress",         Form::json,     Maker::neuwerkd, false, false, ""},
+	Kind{key::member_reports,           "name, drain and settings of a member",  Form::json,     Maker::neuwerkd, true,  false, ""},
+	Kind{key::blocks,                   "temporary block",                       Form::json,     Maker::neuwerkd, true,  false, gossip},
 	Kind{key::margin,                   "failure tolerance",                     Form::json,     Maker::neuwerkd, false, false, ""},
 	Kind{key::ca_certificate,           "cluster CA",                            Form::pem,      Maker::neuwerkd, false, false, ""},
 	Kind{key::ca_key,                   "private key of the cluster CA",         Form::sealed,   Maker::neuwerkd, false, false, ""},
@@ -214,6 +219,7 @@ inline constexpr std::array kinds = {
 	Kind{key::leaderless_versions,      "version of a leaderless record",        Form::binary,   Maker::neuwerkd, false, false, ""},
 	Kind{key::leaderless_contents,      "content of such a version",             Form::binary,   Maker::neuwerkd, false, false, ""},
 	Kind{key::leaderless_members,       "member of a leaderless cluster",        Form::json,     Maker::neuwerkd, true,  false, ""},
+	Kind{key::forgotten_members,        "name of a former member",               Form::text,     Maker::neuwerkd, true,  false, ""},
 	Kind{key::acknowledged_conflicts,   "acknowledgement of a policy conflict",  Form::text,     Maker::neuwerkd, true,  false, ""},
 	Kind{key::migration,                "migration marker",                      Form::json,     Maker::neuwerkd, false, false, ""},
 	Kind{key::answers,                  "saved reply to an idempotent request",  Form::sealed,   Maker::neuwerkd, false, false, ""},

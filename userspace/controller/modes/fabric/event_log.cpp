@@ -80,7 +80,10 @@ void EventLog::restore(Restriction saved)
 void EventLog::merge(Restriction update)
 {
 	const std::lock_guard lock(mutex_);
-	merge_locked(std::move(update));
+	if (!merge_locked(std::move(update)))
+		return;
+	appended_count_++;
+	changed_.notify_all();
 }
 
 bool EventLog::merge_locked(Restriction update)

@@ -174,6 +174,8 @@ Result<EmittedEvent> FabricEvents::emit(EventRequest request)
 			warn_of_ignoring_members(*links_.find(name).value(), event->warnings);
 	if (event->fabrics.empty() && topic->on_local)
 		topic->on_local(*event);
+	if (topic->on_emitted)
+		topic->on_emitted(*event);
 	return event;
 }
 

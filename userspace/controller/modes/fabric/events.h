@@ -34,6 +34,8 @@ struct EventTopic {
 	std::function<Result<>(const EventRequest &, EmittedEvent &)> check = {};
 	// Runs after an event that no fabric accepted has taken effect on this node.
 	std::function<void(EmittedEvent &)> on_local = {};
+	// Runs after every event.
+	std::function<void(EmittedEvent &)> on_emitted = {};
 };
 
 // Safe from every thread, except add_topics() and set_delivery().

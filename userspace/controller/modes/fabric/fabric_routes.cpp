@@ -33,7 +33,8 @@ constexpr std::string_view fabrics_schema = R"({"type": "object", "properties": 
 "version": {"type": "string"}, "endpoint": {"type": "string"}, "transports": {"type": "array", "items": {"type": "string"}},
 "listeners": {"type": "array", "items": {"type": "object"}}, "answers_udp": {"type": ["boolean", "null"]}, "signer": {"type": "string"},
 "clock_offset_ms": {"type": ["integer", "null"]}, "heard_ms_ago": {"type": ["integer", "null"]}, "trusted": {"type": "boolean"},
-"instance_id": {"type": ["string", "null"], "description": "of its EC2 instance, with discovery by tag"}}}}}}},
+"instance_id": {"type": ["string", "null"], "description": "of its EC2 instance, with discovery by tag"},
+"drained": {"type": "boolean", "description": "only in cluster info, once the member has reported it"}}, "optional": ["drained"]}}}}},
 "warnings": {"type": "array", "items": {"type": "string"}}}})";
 constexpr std::string_view event_request_schema = R"({"type": "object", "properties": {"topic": {"type": "string"},
 "subject": {"type": "string"}, "payload": {"type": "string"}, "ttl": {"type": "string", "description": "as 30m or 1h"},
