@@ -2,7 +2,9 @@
 #include "nouns.h"
 
 #include "base/address.h"
+#include "base/spelling.h"
 #include "base/text.h"
+#include "policy_apply.h"
 
 #include <algorithm>
 
@@ -122,8 +124,29 @@ Result<> list_members(const Session &session)
 	});
 }
 
+// A running member can still export its history. Without a terminal, this only warns.
+Result<> offer_export(const Session &session)
+{
+	const auto info = session.client().get("/api/v1/cluster/info");
+	const std::string id = lower(session.words.get("NODE_ID"));
+	for (const Json &node : info ? info->json["nodes"].items() : Json::Array()) {
+		if (!node["connected"].truth() || (id != node["node_id"].text() &&
+						   id != node["uuid"].text() && id != node["raft_id"].text()))
+			continue;
+		session.warn(text("the history of ", node["name"].is_null() ? id : node["name"].text(),
+				  " leaves the cluster with it; to save it, run there: neuwerkctl history "
+				  "--local --csv --limit 1000000 >history.csv"));
+		if (is_at_terminal(session) && !session.words.has("--force") &&
+		    !is_yes(ask_terminal("Remove the node now? [y/N] ").value_or("y")))
+			return fail(ErrorKind::invalid_argument, "not removed, nothing changed");
+	}
+	return {};
+}
+
 Result<> remove_member(const Session &session)
 {
+	if (auto agreed = offer_export(session); !agreed)
+		return agreed;
 	return change(session, "POST",
 		      text("/api/v1/cluster/members/", session.words.get("NODE_ID"), "/remove"),
 		      Json::object({{"force", session.words.has("--force")}}));

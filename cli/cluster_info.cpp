@@ -95,13 +95,34 @@ std::string versions(const Json &info)
 	return lines;
 }
 
+// Returns a line for each member that is drained, and for each Raft member that is unreachable.
+std::string absences(const Json &info)
+{
+	std::map<std::string, std::string> drained; // by UUID
+	std::string lines;
+	const auto add = [&](const Json &member) {
+		const std::string name = member[member["name"].is_null() ? "uuid" : "name"].text();
+		if (member["drained"].truth())
+			drained[member["uuid"].text()] = name;
+		if (!member["away_ms"].is_null())
+			lines += text("away       ", name, ", for at least ",
+				      member["away_ms"].number() / 1000, " s\n");
+	};
+	std::ranges::for_each(info["nodes"].items(), add);
+	for (const Json &fabric : info["fabrics"].items())
+		std::ranges::for_each(fabric["members"].items(), add);
+	for (const auto &[uuid, name] : drained)
+		lines += text("drained    ", name, '\n');
+	return lines;
+}
+
 std::string render_info(const Json &info, const Style &style)
 {
 	if (style.format != Format::table)
 		return structured(info, style.format);
 	Table table({"NODE", "ROLE", "VOTER", "STATUS", "ENDPOINT", "MATCHED", "LAG", "POLICY REV",
-		     "CONNECTED", "CLOCK", "CERTIFICATE ENDS"});
-	std::string faults = pair_lines(info["pair"]);
+		     "CONNECTED", "CLOCK", "CERTIFICATE ENDS", "NAME"});
+	std::string faults = pair_lines(info["pair"]) + absences(info);
 	for (const Json &warning : info["warnings"].items())
 		faults += text("warning    ", warning.text(), '\n');
 	const std::string fabrics = info["fabrics"].is_null() ? "" : render_fabric_members(info["fabrics"]);
@@ -112,7 +133,8 @@ std::string render_info(const Json &info, const Style &style)
 			   node["status"].text(), node["endpoint"].text(),
 			   or_dash(node["matched_index"].text()), or_dash(node["lag_entries"].text()),
 			   policy_of(node, info, style), node["connected"].truth() ? "yes" : "no",
-			   clock_of(node), or_dash(node["certificate_expires_at"].text())});
+			   clock_of(node), or_dash(node["certificate_expires_at"].text()),
+			   or_dash(node["name"].text())});
 		if (!node["last_error"].is_null())
 			faults += text("link       ", node["uuid"].text(), ": ", node["last_error"].text(),
 				       '\n');

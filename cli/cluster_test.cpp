@@ -44,11 +44,11 @@ TEST_CASE("the cluster is a heading, its faults and a row per node")
 	      "removed    u40\n"
 	      "\n"
 	      "NODE  ROLE     VOTER  STATUS   ENDPOINT       MATCHED  LAG  POLICY REV  CONNECTED  CLOCK  "
-	      "CERTIFICATE ENDS\n"
+	      "CERTIFICATE ENDS      NAME\n"
 	      "u20   leader   yes    active   10.0.0.2:9600  120      0             4  yes        12 ms  "
-	      "2027-01-01T00:00:00Z\n"
+	      "2027-01-01T00:00:00Z  -\n"
 	      "u10   learner  no     pending  10.0.0.1:9600  -        -             3  no         -      "
-	      "-\n");
+	      "-                     -\n");
 	CHECK(ctl.answer(200, info)({"cluster", "info", "-o", "json"}) == 0);
 	CHECK(ctl.out.find(R"("last_error": "refused")") != std::string::npos);
 }
@@ -201,7 +201,9 @@ TEST_CASE("a member is named by its decimal id or by its UUID, and by nothing el
 {
 	TestWorld ctl;
 	const std::string uuid = "6f1c2a34-0b5d-4e6f-8a9b-0c1d2e3f4a5b";
+	ctl.answer(200, R"({"nodes":[{"uuid":")" + uuid + R"(","name":"gate3","connected":true}]})");
 	CHECK(ctl.answer(200, R"({"voters":["1"]})")({"cluster", "members", "remove", uuid}) == 0);
+	CHECK(ctl.error.find("the history of gate3 leaves the cluster with it") != std::string::npos);
 	CHECK(ctl.requests.back().path == "/api/v1/cluster/members/" + uuid + "/remove");
 	CHECK(ctl({"cluster", "members", "remove", "6f1c2a34"}) == exit_usage);
 	CHECK(ctl.error.starts_with("neuwerkctl: <node-id> must be a numeric node id, got 6f1c2a34\n"));

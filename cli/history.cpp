@@ -23,6 +23,7 @@ Result<> for_each_page(const Session &session, Query query,
 	for (const char *filter :
 	     {"client", "name", "address", "port", "group", "rule", "verdict", "kind", "search"})
 		query.add(filter, session.words.get(text("--", filter)));
+	query.add("consistency", session.words.has("--local") ? "local" : "");
 	std::uint64_t left =
 		parse_number(session.words.get("--limit"), UINT64_MAX).value_or(searched_default_count);
 	std::set<std::string> warnings;
@@ -132,7 +133,9 @@ std::vector<std::string> node_warnings(const Json &answer)
 	std::vector<std::string> warnings;
 	for (const Json &fault : answer["node_errors"].items())
 		warnings.push_back(
-			text("node ", fault["node_id"].text(), " did not answer: ", fault["error"].text()));
+			text("node ", fault["node_id"].text(),
+			     fault["removed_at"].is_null() ? " did not answer: " : " was removed: ",
+			     fault["error"].text()));
 	return warnings;
 }
 

@@ -96,6 +96,7 @@ TEST_CASE("the reference's forms answer in the reference's words")
 	CHECK(line_of(ctl.requests.back()) ==
 	      R"(PUT /api/v1/cluster/members/voters {"ids":["20","3"],"force":false})");
 	CHECK(ctl.out == "voters: 3,20\n");
+	ctl.answer(503, "{}"); // to the question whether the member runs
 	CHECK(ctl.answer(503, R"({"error":"cluster membership requires cluster mode"})")(
 		      {"cluster", "members", "remove", "7", "--force"}) == 8);
 	CHECK(ctl.error ==

@@ -70,16 +70,6 @@ Look look(const Session &session, const Document &document, bool is_person)
 		answer->response.header("x-neuwerk-policy-source")};
 }
 
-bool is_yes(std::string_view answer)
-{
-	return lower(answer) == "y" || lower(answer) == "yes";
-}
-
-bool is_at_terminal(const Session &session)
-{
-	return session.is_table() && session.world.is_out_terminal && session.world.is_error_terminal;
-}
-
 // Without a terminal, the answer to the write carries the warning.
 Result<> ask_about_source(const std::string &url, const Ask &ask)
 {
@@ -93,6 +83,16 @@ Result<> ask_about_source(const std::string &url, const Ask &ask)
 }
 
 } // namespace
+
+bool is_yes(std::string_view answer)
+{
+	return lower(answer) == "y" || lower(answer) == "yes";
+}
+
+bool is_at_terminal(const Session &session)
+{
+	return session.is_table() && session.world.is_out_terminal && session.world.is_error_terminal;
+}
 
 Result<> confirm_edit(const Session &session, const Ask &ask)
 {

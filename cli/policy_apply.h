@@ -14,6 +14,8 @@ namespace neuwerk::cli {
 using Ask = std::function<std::optional<std::string>(std::string_view question)>;
 // Uses the controlling terminal, so it also works if standard input is the document.
 [[nodiscard]] std::optional<std::string> ask_terminal(std::string_view question);
+[[nodiscard]] bool is_yes(std::string_view answer);
+[[nodiscard]] bool is_at_terminal(const Session &session);
 
 // Shows the changes, and asks for confirmation if they are drastic. Returns the revision that the write must
 // replace, or "" for any.

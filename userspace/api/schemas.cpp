@@ -81,7 +81,9 @@ std::vector<Schema> all_schemas()
 "enabled": {"type": ["boolean", "null"]}, "alert_threshold": {"anyOf": [{"type": "string", "enum": ["low", "medium", "high", "critical"]}, {"type": "null"}]}
 }})"},
 		{"NodeError", R"({"type": "object", "properties": {
-"node_id": {"type": "string", "description": "decimal"}, "error": {"type": "string"}}})"},
+"node_id": {"type": "string", "description": "decimal"}, "error": {"type": "string"},
+"removed_at": {"type": "string", "format": "date-time", "description": "The node was removed then, and node_id is its name."}},
+"optional": ["removed_at"]})"},
 		{"ThreatFinding", R"({"type": "object", "properties": {
 "indicator": {"type": "string"}, "indicator_type": {"type": "string", "enum": ["hostname", "ip"]},
 "observation_layer": {"type": "string", "enum": ["dns", "tls", "l4"]},
@@ -171,8 +173,11 @@ std::vector<Schema> all_schemas()
 "policy_fault": {"type": ["string", "null"], "description": "why that is not the newest"},
 "certificate_expires_at": {"type": ["string", "null"], "format": "date-time"},
 "matched_index": {"type": ["integer", "null"], "description": "null: only the leader knows"},
-"lag_entries": {"type": ["integer", "null"]}, "caught_up": {"type": "boolean"}
-}, "optional": ["version"]})"},
+"lag_entries": {"type": ["integer", "null"]}, "caught_up": {"type": "boolean"},
+"name": {"type": "string", "description": "absent, like zone and drained, until the node has reported it"},
+"zone": {"type": "string"}, "drained": {"type": "boolean"},
+"away_ms": {"type": "integer", "description": "for how long this node has seen it unreachable"}
+}, "optional": ["version", "name", "zone", "drained", "away_ms"]})"},
 		{"ClusterAdminister", R"({"type": "object", "properties": {
 "argument": {"type": ["string", "null"]}
 }})"},

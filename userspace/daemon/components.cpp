@@ -32,6 +32,7 @@
 #include "features/login/login.h"
 #include "controller/modes/leaderless/leaderless_node.h"
 #include "features/logs/logs.h"
+#include "features/member_reports/members.h"
 #include "features/pair/pair.h"
 #include "features/replay/replay.h"
 #include "features/service_plane/service_plane.h"
@@ -83,6 +84,7 @@ using AllComponents = Needs<
 	Capture,
 	PortSupervisor,
 	Drain,
+	Members,
 	Balancer,
 	Geneve,
 	ApiListeners,

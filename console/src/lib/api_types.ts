@@ -441,6 +441,10 @@ export interface NodeError {
 	 */
 	node_id: string;
 	error: string;
+	/**
+	 * The node was removed then, and node_id is its name.
+	 */
+	removed_at?: string;
 }
 export interface AuthUser {
 	sub: string;
@@ -497,6 +501,10 @@ export interface Change {
 	 * a sentence for people; absent in entries of earlier releases
 	 */
 	description?: string;
+	/**
+	 * internal
+	 */
+	position?: string;
 }
 export interface Client {
 	address: string;
@@ -643,6 +651,16 @@ export interface ClusterInfoNode {
 	matched_index: number | null;
 	lag_entries: number | null;
 	caught_up: boolean;
+	/**
+	 * absent, like zone and drained, until the node has reported it
+	 */
+	name?: string;
+	zone?: string;
+	drained?: boolean;
+	/**
+	 * for how long this node has seen it unreachable
+	 */
+	away_ms?: number;
 }
 export interface Fabric {
 	name: string;
@@ -679,6 +697,10 @@ export interface FabricMember {
 	 * of its EC2 instance, with discovery by tag
 	 */
 	instance_id: string | null;
+	/**
+	 * only in cluster info, once the member has reported it
+	 */
+	drained?: boolean;
 }
 export interface Pair {
 	self: PairNode;
@@ -2261,7 +2283,7 @@ export interface NodeDrain {
 	 */
 	delay_left_secs: number;
 	/**
-	 * null if the node is not drained or its poller does not answer
+	 * null if the node is not drained or its poller or proxy does not answer
 	 */
 	open_flows: number | null;
 	/**

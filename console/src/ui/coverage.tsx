@@ -18,7 +18,8 @@ export const getFindings = <T extends Coverage>(path: string, query: string, sig
 export const PartialNotice = ({ answer }: { answer?: Coverage }) =>
 	answer?.partial ? (
 		<Notice tone="warn">
-			This data is incomplete, because not every node answered.
+			This data is incomplete, because{" "}
+			{answer.node_errors?.[0]?.removed_at ? "a node was removed" : "not every node answered"}.
 			{answer.node_errors?.slice(0, SHOWN_ERRORS_MAX).map(({ node_id, error }) => (
 				<p key={node_id} class="muted small">
 					{node_id}: {error}

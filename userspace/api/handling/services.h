@@ -9,11 +9,18 @@
 #include "store/identity/identity.h"
 #include "store/state/state.h"
 
+#include <boost/json/fwd.hpp>
+
 #include <string>
 
 namespace neuwerk::api {
 
 class Peers;
+
+struct RemovedNode {
+	std::string name;
+	std::int64_t removed_ms; // Unix time
+};
 
 // All of it outlives the server.
 struct Services {
@@ -36,6 +43,10 @@ struct Services {
 		return std::vector<std::string>();
 	};
 	std::function<std::string()> pair_status = {}; // JSON; empty: this node is in no pair
+	// Adds the names, drains and differing settings of the members to the body of `cluster info`.
+	std::function<void(boost::json::object &)> describe_members = [](boost::json::object &) {};
+	// Returns the former members, whose history is gone.
+	std::function<std::vector<RemovedNode>()> removed_nodes = [] { return std::vector<RemovedNode>(); };
 	// Returns the URL that the policy follows, or "". Writes and comparisons warn about it.
 	std::function<std::string()> policy_url = [] { return std::string(); };
 	// Adds the state of that URL to the JSON of PolicyControl::policy_status().

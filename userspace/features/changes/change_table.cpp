@@ -38,19 +38,38 @@ Result<storage::Statement> ChangeTable::prepare(std::string_view sql)
 
 Result<> ChangeTable::add(Kind kind, std::int64_t time_ms, boost::json::object entry)
 {
-	const auto index = static_cast<std::size_t>(kind);
 	const std::int64_t id = std::random_device()();
-	entry.insert({{"kind", kind_names.at(index)},
+	entry.insert({{"kind", kind_names.at(static_cast<std::size_t>(kind))},
 		      {"time", format_time(time_ms)},
 		      {"time_ms", time_ms},
 		      {"id", id}});
-	const std::string json = boost::json::serialize(entry),
-			  last = text("(SELECT max(number) FROM changes WHERE kind = ", index, ')');
-	const auto insert = [&] {
-		return prepare(text("INSERT INTO changes VALUES (", index, ", 1 + ifnull(", last,
-				    ", 0), ?, ?, ?)"))
+	return insert(kind, {time_ms, id}, boost::json::serialize(entry));
+}
+
+Result<> ChangeTable::add_copy(const boost::json::object &entry)
+{
+	const auto time_ms = json_fields::integer_member(entry, "time_ms"),
+		   id = json_fields::integer_member(entry, "id");
+	if (!time_ms || !id)
+		return fail(ErrorKind::corrupt, "a change of another member has no time or no id");
+	return insert(Kind::copy, {*time_ms, *id}, boost::json::serialize(entry));
+}
+
+Result<> ChangeTable::insert(Kind kind, history::Position position, const std::string &json)
+{
+	const auto index = static_cast<std::size_t>(kind);
+	const std::string last = text("(SELECT max(number) FROM changes WHERE kind = ", index, ')');
+	const auto write = [&] {
+		return prepare(text("INSERT INTO changes SELECT ", index, ", 1 + ifnull(", last,
+				    ", 0), ?1, ?2, ?3",
+				    kind == Kind::copy ? " WHERE NOT EXISTS (SELECT 1 FROM changes WHERE "
+							 "time_ms = ?1 AND id = ?2)"
+						       : ""))
 			.and_then([&](storage::Statement &&statement) {
-				return statement.bind(1, time_ms).bind(2, id).bind_text(3, json).run();
+				return statement.bind(1, position.time_ms)
+					.bind(2, position.id)
+					.bind_text(3, json)
+					.run();
 			})
 			.and_then([&] {
 				return database_->execute(text("DELETE FROM changes WHERE kind = ", index,
@@ -59,12 +78,12 @@ Result<> ChangeTable::add(Kind kind, std::int64_t time_ms, boost::json::object e
 			});
 	};
 	const std::scoped_lock lock(mutex_);
-	if (Result<> done = insert(); done || done.error().kind != ErrorKind::corrupt)
+	if (Result<> done = write(); done || done.error().kind != ErrorKind::corrupt)
 		return done;
 	database_.reset();
-	return storage::set_aside(path_, time_ms).and_then([&](const std::string &kept) {
+	return storage::set_aside(path_, position.time_ms).and_then([&](const std::string &kept) {
 		log::warning("the list of changes is damaged, and starts again; the old file is " + kept);
-		return insert();
+		return write();
 	});
 }
 
@@ -72,10 +91,13 @@ Result<boost::json::array> ChangeTable::list(const history::Filter &filter, std:
 					     std::size_t limit)
 {
 	const std::scoped_lock lock(mutex_);
-	auto statement = prepare(text("SELECT entry FROM changes WHERE time_ms >= ? AND (time_ms, id) < (?, "
-				      "?) AND instr(lower(entry), ?)",
-				      kind ? text(" AND +kind = ", static_cast<int>(*kind)) : "",
-				      " ORDER BY time_ms DESC, id DESC"));
+	auto statement =
+		prepare(text("SELECT entry FROM changes WHERE time_ms >= ? AND (time_ms, id) < (?, "
+			     "?) AND instr(lower(entry), ?)",
+			     kind ? text(" AND +kind IN (", static_cast<int>(*kind), ", ",
+					 static_cast<int>(kind == Kind::change ? Kind::copy : *kind), ')')
+				  : "",
+			     " ORDER BY time_ms DESC, id DESC"));
 	if (statement)
 		statement->bind(1, filter.since_ms)
 			.bind(2, filter.before.time_ms)
@@ -86,6 +108,25 @@ Result<boost::json::array> ChangeTable::list(const history::Filter &filter, std:
 		if (auto entry = json_fields::object_of(row.bytes(0)))
 			items.emplace_back(std::move(*entry));
 		return items.size() <= limit;
+	};
+	return history::for_each_row(std::move(statement), take).map([&] { return std::move(items); });
+}
+
+// A number beyond the last one is of a file that was lost.
+Result<boost::json::array> ChangeTable::list_after(std::int64_t number)
+{
+	const std::scoped_lock lock(mutex_);
+	auto statement = prepare(text(
+		"SELECT entry, number FROM changes WHERE kind = 0 AND number > iif(?1 > (SELECT max(number) "
+		"FROM changes WHERE kind = 0), 0, ?1) ORDER BY number LIMIT ",
+		copy_batch_count));
+	if (statement)
+		statement->bind(1, number);
+	boost::json::array items;
+	const auto take = [&](const storage::Statement &row) {
+		if (auto entry = json_fields::object_of(row.bytes(0)))
+			items.emplace_back(std::move(*entry)).get_object()["number"] = row.integer(1);
+		return true;
 	};
 	return history::for_each_row(std::move(statement), take).map([&] { return std::move(items); });
 }

@@ -13,9 +13,11 @@ inline constexpr int changes_format = 1;
 class ChangeTable {
 public:
 	// Each kind has its own limit, so that logins and refusals displace no change.
-	enum class Kind : std::uint8_t { change, login, refusal };
+	// A copy is a change of another member, which outlasts that member here. It is listed as a change.
+	enum class Kind : std::uint8_t { change, login, refusal, copy };
 	static constexpr std::array<std::string_view, 3> kind_names{"change", "login", "refusal"};
-	static constexpr std::array<std::int64_t, 3> limit_counts{50'000, 10'000, 10'000};
+	static constexpr std::array<std::int64_t, 4> limit_counts{50'000, 10'000, 10'000, 50'000};
+	static constexpr std::size_t copy_batch_count = 500;
 
 	explicit ChangeTable(std::string path) : path_(std::move(path)) {}
 	// Adds the members `time`, `time_ms`, `id` and `kind`.
@@ -24,7 +26,14 @@ public:
 	[[nodiscard]] Result<boost::json::array> list(const history::Filter &filter, std::optional<Kind> kind,
 						      std::size_t limit);
 
+	// Returns the oldest changes of this node whose number exceeds `number`, each with the member
+	// `number`.
+	[[nodiscard]] Result<boost::json::array> list_after(std::int64_t number);
+	// Stores an entry of another member unless it is there already.
+	[[nodiscard]] Result<> add_copy(const boost::json::object &entry);
+
 private:
+	[[nodiscard]] Result<> insert(Kind kind, history::Position position, const std::string &json);
 	[[nodiscard]] Result<storage::Statement> prepare(std::string_view sql);
 
 	const std::string path_;

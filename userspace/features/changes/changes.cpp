@@ -4,8 +4,9 @@
 #include "base/log.h"
 #include "base/printable.h"
 #include "controller/config/node_name.h"
+#include "controller/modes/raft/cluster_node.h"
 #include "controller/policy/policy_component.h"
-#include "features/changes/change_table.h"
+#include "features/changes/change_copier.h"
 #include "features/changes/descriptions.h"
 #include "features/history/views.h"
 #include "features/users/users.h"
@@ -20,7 +21,8 @@ constexpr std::string_view changes_schema = NW_ENVELOPE_SCHEMA R"("next": {"type
 "time_ms": {"type": "integer"}, "id": {"type": "integer"}, "kind": {"type": "string", "enum": ["change", "login", "refusal"]},
 "node": {"type": "string"}, "author": {"type": "string"}, "sub": {"type": "string"}, "peer": {"type": "string"},
 "action": {"type": "string"}, "request": {"type": "string"}, "detail": {"type": "string"}, "status": {"type": "integer"},
-"description": {"type": "string", "description": "a sentence for people; absent in entries of earlier releases"}}, "optional": ["description"]}}},
+"description": {"type": "string", "description": "a sentence for people; absent in entries of earlier releases"},
+"position": {"type": "string", "description": "internal"}}, "optional": ["description", "position"]}}},
 "optional": ["next"]})";
 // clang-format on
 
@@ -32,8 +34,8 @@ std::string short_text(std::string_view value)
 
 } // namespace
 
-Changes::Changes(Context &context, PolicyComponent &policy, Users &users)
-    : context_(context), users_(users),
+Changes::Changes(Context &context, PolicyComponent &policy, ClusterNode &cluster, Users &users)
+    : context_(context), cluster_(cluster), users_(users),
       table_(std::make_unique<ChangeTable>(context.config.paths.state + "/changes.db"))
 {
 	policy.on_reload([this] {
@@ -47,6 +49,11 @@ Changes::Changes(Context &context, PolicyComponent &policy, Users &users)
 }
 
 Changes::~Changes() = default;
+
+void Changes::stop()
+{
+	copier_.reset();
+}
 
 void Changes::report(const Result<> &stored)
 {
@@ -97,22 +104,27 @@ api::Response Changes::list(api::Services &services, const api::Call &call)
 	const std::size_t limit = read_page_size(query);
 	if (query.refusal)
 		return *query.refusal;
-	const auto own = table_->list(filter, kind, limit);
-	if (!own || call.request.path.ends_with("/local"))
+	const bool is_own_list = call.request.path == own_changes_path;
+	const auto own = is_own_list && !query.text("after").empty()
+				 ? ChangeCopier::answer(*table_, cluster_.node_id(), query.text("after"))
+				 : table_->list(filter, kind, limit);
+	if (!own || is_own_list)
 		return api::own_report(own.map(
 			[](const boost::json::array &items) { return boost::json::serialize(items); }));
 	history::Page page(limit);
 	const auto add = std::bind_front(&history::Page::add, &page);
 	std::ranges::for_each(*own, add);
 	const auto coverage = api::visit_peer_items(
-		services, call, {api::Report::Kind::changes, "/api/v1/changes/local", call.request.query},
-		add);
+		services, call,
+		{api::Report::Kind::changes, std::string(own_changes_path), call.request.query}, add);
 	return coverage ? api::Response{.body = boost::json::serialize(page.finish(*coverage))}
 			: api::error_response(coverage.error());
 }
 
 void Changes::add_routes(api::Routes &routes, api::Services &services)
 {
+	if (!copier_ && (services.cluster || !context_.config.gossip.records_fabric.empty()))
+		copier_ = std::make_unique<ChangeCopier>(*table_, services.peers);
 	for (const auto &[path, summary] :
 	     {std::pair("/api/v1/changes", "List administrative changes, logins and refusals, newest first"),
 	      {"/api/v1/changes/local", "Internal: list the changes of this member"}})

@@ -130,7 +130,8 @@ void History::answer_control_plane(std::uint64_t id, const std::string &target)
 
 void History::add_routes(api::Routes &routes, api::Services &services)
 {
-	add_history_routes(routes, services, *views_);
+	add_history_routes(routes, services, *views_,
+			   context_.config.of<HistoryConfig>().max_age_days * history::day_ms);
 	add_client_routes(routes, services, {*views_, context_.config, status_, dns_});
 }
 

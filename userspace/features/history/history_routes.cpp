@@ -5,6 +5,7 @@
 #include "base/printable.h"
 #include "base/spelling.h"
 #include "base/text.h"
+#include "base/timestamps.h"
 #include "features/history/client_names.h"
 
 namespace neuwerk::daemon {
@@ -35,7 +36,9 @@ api::Response csv_response(const boost::json::object &page)
 		response.headers.emplace_back(
 			"X-Neuwerk-Warning",
 			printable_ascii(text("node ", fault.at("node_id").as_string().c_str(),
-					     " did not answer: ", fault.at("error").as_string().c_str())));
+					     fault.as_object().contains("removed_at") ? " was removed: "
+										      : " did not answer: ",
+					     fault.at("error").as_string().c_str())));
 	return response;
 }
 
@@ -67,7 +70,23 @@ std::string resolve_labels(const state::Store &store, QueryReader &query)
 	return parameters + (named.size() == 1 ? "&client=" : "&client=&named_clients=") + listed(named);
 }
 
-api::Response search_history(api::Services &services, HistoryViews &views, const api::Call &call)
+// Each node keeps its own history, so that of a removed node is gone.
+void add_removed_nodes(const api::Services &services, std::int64_t since_ms, boost::json::object &coverage)
+{
+	boost::json::array &errors = coverage["node_errors"].as_array();
+	for (const auto &[name, removed_ms] : services.removed_nodes()) {
+		if (removed_ms < since_ms || errors.size() >= api::node_error_limit_count)
+			continue;
+		errors.push_back(
+			{{"node_id", name},
+			 {"error", text("its records until ", format_time(removed_ms), " are missing")},
+			 {"removed_at", format_time(removed_ms)}});
+		coverage["partial"] = true;
+	}
+}
+
+api::Response search_history(api::Services &services, HistoryViews &views, std::int64_t max_age_ms,
+			     const api::Call &call)
 {
 	QueryReader asked(call);
 	const std::string parameters = "view=records" + resolve_labels(services.store, asked);
@@ -96,16 +115,20 @@ api::Response search_history(api::Services &services, HistoryViews &views, const
 		}
 		page.add(item);
 	};
-	const auto coverage = views.visit_all(services, call, parameters, take);
+	auto coverage = views.visit_all(services, call, parameters, take);
 	if (!coverage)
 		return api::error_response(coverage.error());
+	if (!api::wants_only_this_node(call))
+		add_removed_nodes(services, std::max(filter.since_ms, services.now_ms() - max_age_ms),
+				  *coverage);
 	const boost::json::object body = page.finish(*coverage);
 	return is_csv ? csv_response(body) : api::Response{.body = boost::json::serialize(body)};
 }
 
 } // namespace
 
-void add_history_routes(api::Routes &routes, api::Services &services, HistoryViews &views)
+void add_history_routes(api::Routes &routes, api::Services &services, HistoryViews &views,
+			std::int64_t max_age_ms)
 {
 	routes.push_back(
 		{.method = api::Method::get,
@@ -117,8 +140,9 @@ void add_history_routes(api::Routes &routes, api::Services &services, HistoryVie
 					      "nodes, newest first",
 				   .response = history_page_schema,
 				   .query = {"since", "until", "client", "name", "address", "port", "group",
-					     "rule", "verdict", "kind", "search", "limit", "cursor", "csv"}},
-		 .handle = std::bind_front(search_history, std::ref(services), std::ref(views))});
+					     "rule", "verdict", "kind", "search", "limit", "cursor", "csv",
+					     "consistency"}},
+		 .handle = std::bind_front(search_history, std::ref(services), std::ref(views), max_age_ms)});
 	routes.push_back({.method = api::Method::get,
 			  .path = own_history_path,
 			  .access = api::Access::user,

@@ -52,6 +52,7 @@ Result<std::string> info(Services &services, const daemon::FabricNode *fabric,
 			info["warnings"].as_array().push_back(warning);
 		info["pair"] = pair;
 	}
+	services.describe_members(info);
 	return json::serialize(info);
 }
 

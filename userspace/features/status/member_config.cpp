@@ -3,7 +3,7 @@
 
 #include "base/printable.h"
 #include "base/text.h"
-#include "controller/config/section.h"
+#include "controller/config/common_settings.h"
 
 #include <boost/json.hpp>
 
@@ -14,6 +14,7 @@ namespace neuwerk::daemon {
 namespace {
 
 constexpr std::size_t seed_limit_count = 5;
+constexpr std::uint16_t bgp_port = 179, bfd_port = 3784;
 
 std::string raft_member_lines(const ClusterConfig &own, const api::ClusterState &state,
 			      const Address &address)
@@ -80,38 +81,71 @@ std::string fabric_use_lines(const GossipConfig &own)
 	return own.zone.empty() ? lines : text(lines, "server: {zone: ", yaml_scalar(own.zone), "}\n");
 }
 
-// A data port admits the fabric only from the sources of its host service.
-std::string admission_advice(const Config &config, const FabricConfig &fabric, const Address &address)
+bool admits(const dataplane::HostService &service, const Address &address)
+{
+	return service.sources.empty() || std::ranges::any_of(service.sources, [&](const Network &each) {
+		       return each.contains(address);
+	       });
+}
+
+// A data port admits a listener only from the sources of its host service.
+std::string admission_advice(const Config &config, std::uint16_t port, bool is_of_pair,
+			     const Address &address)
 {
 	bool is_restricted = false;
 	for (const dataplane::HostService &service : config.dataplane.host_services) {
-		if (!fabric.bind || service.port != fabric.bind->port)
+		if (service.port != port)
 			continue;
-		if (service.sources.empty() || std::ranges::any_of(service.sources, [&](const Network &each) {
-			    return each.contains(address);
-		    }))
+		if (admits(service, address))
 			return {};
 		is_restricted = true;
 	}
 	if (!is_restricted)
 		return {};
-	if (config.gossip.merges_records && fabric.name == "pair")
+	if (is_of_pair)
 		return text("# First run this on both nodes of the pair, one after the other:\n"
 			    "#   neuwerkctl pair setup --member ",
 			    format_address(address), " && systemctl restart neuwerkd\n");
-	return text("# First add ", format_address(address), " to the sources of port ", fabric.bind->port,
+	return text("# First add ", format_address(address), " to the sources of port ", port,
 		    " in dataplane.host_services on each member.\n");
 }
+
+// Collects the listeners that the members need of each other.
+struct SharedPorts {
+	const Config &config;
+	const Address &new_address;
+	std::string advice = {};
+	std::vector<dataplane::HostService> services = {}; // for the new member
+
+	// `own` is this node's address there, which its own entries need not list.
+	void add(std::uint16_t port, const std::optional<Address> &own, bool is_of_pair = false)
+	{
+		if (own)
+			advice += admission_advice(config, port, is_of_pair, new_address);
+		for (dataplane::HostService service : config.dataplane.host_services) {
+			if (service.port != port || service.is_remote)
+				continue;
+			if (own && !admits(service, *own))
+				service.sources.push_back(Network::around(*own, own->bit_count()));
+			services.push_back(std::move(service));
+		}
+	}
+};
 
 Result<std::string> member_config(const api::Services &services, const Config &config, const Links &links,
 				  const Address &address)
 {
-	std::string lines, advice;
+	std::string lines;
+	SharedPorts listeners{config, address};
 	if (config.cluster && services.cluster) {
 		const auto state = services.cluster->state();
 		if (!state)
 			return tl::unexpected(state.error());
 		lines = raft_member_lines(*config.cluster, *state, address);
+		const Endpoint own = parse_endpoint(config.cluster->advertise).value_or(config.cluster->bind);
+		for (const std::uint16_t port :
+		     {config.cluster->bind.port, join_bind_of(*config.cluster).port})
+			listeners.add(port, own.address);
 	} else if (links.all().empty()) {
 		return fail(ErrorKind::conflict, "this node is in no Raft cluster and in no fabric");
 	}
@@ -119,12 +153,19 @@ Result<std::string> member_config(const api::Services &services, const Config &c
 	for (const auto &link : links.all()) {
 		if (const auto running = link->service(); !running)
 			return tl::unexpected(running.error());
-		advice += admission_advice(config, link->config(), address);
-		lines += fabric_member_lines(*link, link->config().name == config.gossip.records_fabric,
-					     address);
+		const FabricConfig &fabric = link->config();
+		const std::vector<fabric::Member> members = link->members();
+		for (const auto &bind : {fabric.bind, fabric.data_bind})
+			if (bind && !members.empty())
+				listeners.add(bind->port, members.front().endpoint.address,
+					      config.gossip.merges_records && fabric.name == "pair");
+		lines += fabric_member_lines(*link, fabric.name == config.gossip.records_fabric, address);
 	}
-	return text(advice, "# Add these lines to config.yaml on ", format_address(address), ".\n", lines,
-		    fabric_use_lines(config.gossip));
+	for (const std::uint16_t port : {bgp_port, bfd_port})
+		listeners.add(port, std::nullopt);
+	return text(listeners.advice, "# Add these lines to config.yaml on ", format_address(address), ".\n",
+		    lines, fabric_use_lines(config.gossip),
+		    config.dataplane.ports.empty() ? "" : gateway_defaults_lines(config, listeners.services));
 }
 
 } // namespace

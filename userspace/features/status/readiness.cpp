@@ -221,6 +221,10 @@ std::string to_metrics(const std::vector<Check> &checks)
 	page.family("node_check_ok", MetricType::gauge, "1 while this check of /ready is ok.");
 	for (const Check &check : checks)
 		page.add(check.ok ? 1 : 0, {{"check", check.name}});
+	page.family("node_check_warning", MetricType::gauge,
+		    "1 while this check of /ready is ok, but warns.");
+	for (const Check &check : checks)
+		page.add(check.ok && check.is_warning ? 1 : 0, {{"check", check.name}});
 	for (const Check &check : checks)
 		if (check.losses_survived)
 			page.gauge("cluster_losses_survived", static_cast<double>(*check.losses_survived),

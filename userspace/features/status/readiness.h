@@ -51,7 +51,7 @@ void leave_out_ports(std::vector<Check> &checks);
 // null, unless it warns.
 [[nodiscard]] std::string to_json(const std::vector<Check> &checks);
 
-// Renders a gauge for each check, and one for the failure tolerance of the cluster.
+// Renders two gauges for each check, and one for the failure tolerance of the cluster.
 [[nodiscard]] std::string to_metrics(const std::vector<Check> &checks);
 
 } // namespace neuwerk::daemon

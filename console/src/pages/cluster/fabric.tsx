@@ -39,7 +39,11 @@ export const FabricCard = ({ name, state, members_up, members }: Fabric) => (
 						<p class="muted small">{[member.endpoint, member.instance_id].filter(Boolean).join(" on ")}</p>
 					</>
 				),
-				State: (member) => <Badge tone={TONES[member.state] ?? "bad"}>{member.state}</Badge>,
+				State: ({ state, drained }) => (
+					<>
+						<Badge tone={TONES[state] ?? "bad"}>{state}</Badge> {drained && <Badge tone="warn">drained</Badge>}
+					</>
+				),
 				Zone: (member) => member.zone || null,
 				Version: (member) => member.version || null,
 				Transports: (member) => member.transports?.join(", "),

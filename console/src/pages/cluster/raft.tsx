@@ -45,19 +45,17 @@ export function RaftHealth({ leader, nodes, voters_connected, quorum }: ClusterI
 	);
 }
 
-const state = ({ connected, status, heard_ms }: ClusterInfoNode) =>
-	connected ? (
-		<Badge tone={status === "active" ? "good" : "warn"}>{status}</Badge>
-	) : (
-		<>
-			<Badge tone="bad">unreachable</Badge>{" "}
-			{heard_ms !== null && <span class="muted small">for {duration(heard_ms / 1000)}</span>}
-		</>
-	);
+const state = ({ connected, status, drained, away_ms }: ClusterInfoNode) => (
+	<>
+		<Badge tone={connected ? (status === "active" ? "good" : "warn") : "bad"}>{connected ? status : "unreachable"}</Badge>{" "}
+		{away_ms !== undefined && <span class="muted small">for {duration(away_ms / 1000)}</span>}{" "}
+		{drained && <Badge tone="warn">drained</Badge>}
+	</>
+);
 
 export function Raft({ info }: { info: ClusterInfo }) {
 	const labels = useLabels(info.fabrics);
-	const nameOf = (member: ClusterInfoNode) => labels.get(member.uuid)?.name || member.uuid.slice(0, 8);
+	const nameOf = (member: ClusterInfoNode) => member.name || labels.get(member.uuid)?.name || member.uuid.slice(0, 8);
 	const leader = info.nodes.find((member) => member.node_id === info.leader);
 	return (
 		<>
@@ -92,7 +90,7 @@ export function Raft({ info }: { info: ClusterInfo }) {
 						),
 						State: state,
 						Role: ({ role }) => (role === "leader" ? <Badge tone="info">leader</Badge> : role),
-						Zone: ({ uuid }) => labels.get(uuid)?.zone || null,
+						Zone: ({ uuid, zone }) => zone || labels.get(uuid)?.zone || null,
 						Version: (member) => member.version || labels.get(member.uuid)?.version,
 						Revision: (member) => (
 							<>

@@ -59,7 +59,7 @@ Changes forget_member(const RecordsStatus &status, const std::string &name)
 	if (named[0].is_up || named[0].is_self)
 		return fail(ErrorKind::conflict,
 			    text("member ", printable(named[0].label()), " is up: stop it first"));
-	return std::vector{state::erase(text(records::key::leaderless_members, named[0].id))};
+	return removal_of(named[0]);
 }
 
 Result<> check_write(const api::Call &call, const Link *link)
@@ -104,9 +104,9 @@ Result<> LeaderlessNode::forget(const std::string &author, const std::string &me
 
 void LeaderlessNode::add_routes(api::Routes &routes, api::Services &services)
 {
-	const auto send = [this, &services](const api::Call &call, const std::vector<std::string> &ids,
-					    api::PassedRequest passed) {
-		return add_local_token(services.identity, call, passed).map([&] {
+	const auto send = [this](const api::Call &call, const std::vector<std::string> &ids,
+				 api::PassedRequest passed) {
+		return add_local_token(cluster_.identity(), call, passed).map([&] {
 			return fabric_.router().forward_to_all(ids, passed);
 		});
 	};

@@ -8,6 +8,12 @@
 
 namespace neuwerk::daemon {
 
+std::vector<state::Operation> removal_of(const RecordsMember &member)
+{
+	return {state::erase(text(records::key::leaderless_members, member.id)),
+		state::put(text(records::key::forgotten_members, member.id), member.label())};
+}
+
 void Roster::refresh(const Link *link, const state::Store &store)
 {
 	recorded_.clear();
@@ -74,7 +80,7 @@ std::vector<state::Operation> Roster::registration(bool is_named_alike) const
 	for (const auto &[id, other] : members_)
 		if (!other.is_up && (other.name == self.name || !is_named_alike) &&
 		    other.endpoint == self.endpoint)
-			changes.push_back(state::erase(text(records::key::leaderless_members, id)));
+			std::ranges::move(removal_of(other), std::back_inserter(changes));
 	return changes;
 }
 

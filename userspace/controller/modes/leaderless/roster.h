@@ -6,6 +6,9 @@
 
 namespace neuwerk::daemon {
 
+// Returns the changes that remove a member. Its name stays, so that the history can say what it lacks.
+[[nodiscard]] std::vector<state::Operation> removal_of(const RecordsMember &member);
+
 class Roster {
 public:
 	// `link` is null before the node has joined its fabrics.
