@@ -18,6 +18,14 @@ groups:
           summary: The readiness check {{ $labels.check }} fails.
           description: Run neuwerkctl ready on the node.
 
+      - alert: NeuwerkCheckWarns
+        expr: node_check_warning{job="neuwerk"} == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The check {{ $labels.check }} warns.
+          description: Run neuwerkctl status on the node.
+
       - alert: NeuwerkPollerRestarting
         expr: increase(poller_restarts_total{job="neuwerk"}[15m]) > 2.5
         labels: {severity: warning}

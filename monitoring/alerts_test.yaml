@@ -24,6 +24,23 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: node_check_warning{job="neuwerk", instance="failing", check="storage"}
+        values: 0x4 1x11 0x9
+      - series: node_check_warning{job="neuwerk", instance="brief", check="storage"}
+        values: 0x4 1x8 0x12
+    alert_rule_test:
+      - {alertname: NeuwerkCheckWarns, eval_time: 14m, exp_alerts: []}
+      - alertname: NeuwerkCheckWarns
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: neuwerk, instance: failing, severity: warning, check: storage}
+            exp_annotations:
+              summary: The check storage warns.
+              description: Run neuwerkctl status on the node.
+      - {alertname: NeuwerkCheckWarns, eval_time: 17m, exp_alerts: []}
+
+  - interval: 1m
+    input_series:
       - series: node_check_ok{job="neuwerk", instance="failing", check="next_hop"}
         values: 1x4 0x3 1x9
       - series: node_check_ok{job="neuwerk", instance="brief", check="next_hop"}

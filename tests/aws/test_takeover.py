@@ -10,6 +10,7 @@ from collections.abc import Callable
 from functools import partial
 
 from lab import dns_proxy
+from lab.alerts import await_alert
 from lab.appliance import eventually, main, measured
 from lab.cloud_pair import ELASTIC, TIMEOUT_S, AwsPair, AwsSubnetPair, pair_status
 from lab.ec2 import Faults, needs_moto
@@ -144,6 +145,7 @@ class TwoZones(Case):
         self.await_true(lambda: self.pair.routed_to() == [1] and self.vpc.visit() == ELASTIC, "the repair", 15)
         self.ec2.call("DeleteRoute", RouteTableId=self.ec2.table, DestinationCidrBlock=EVERYWHERE)
         self.await_warning(1, f"the route {self.ec2.table} {EVERYWHERE} does not exist")
+        await_alert(self.nodes[1], "NeuwerkPairRouteElsewhere")
         self.ec2.route_to(self.pair.instances[2])
         self.pair.await_healthy()
 
@@ -165,6 +167,7 @@ class TwoZones(Case):
         self.assertIn("lacks ec2:ReplaceRoute", refused.stderr)
         for line in ('pair_takeover_last_error_timestamp_seconds{code="UnauthorizedOperation"}', "\npair_takeover_failing 1\n", "\npair_active 0\n"):
             self.assertIn(line, self.nodes[2].http("/metrics")[1])
+        await_alert(self.nodes[2], "NeuwerkPairTakeoverFailing")
 
     def test_a_stop_waits_for_the_routes(self) -> None:
         self.ec2.faults.delay_s = 2

@@ -7,7 +7,7 @@ nw_python_test(pages_test pages_test.py)
 nw_python_test(monitoring_test monitoring_test.py)
 nw_python_test(nat_page_test nat_page_test.py)
 nw_live_programs(docs)
-nw_variants(docs_several docs_examples docs_cloud_examples)
+nw_variants(docs_alerts docs_several docs_examples docs_cloud_examples)
 nw_variant_cases(docs_tutorial "OtherStarts.*")
 
 add_executable(nw_declarations declarations_main.cpp)

@@ -23,6 +23,10 @@ class Files(unittest.TestCase):
         self.assertEqual(set(firing), set(alerts()))
         self.assertEqual(re.findall(r"^\| `(Neuwerk\w+)`", PAGE.read_text(), re.MULTILINE), list(alerts()))
 
+    def test_a_live_test_sees_each_alert_fire(self) -> None:
+        sources = "".join(test.read_text() for test in ROOT.glob("tests/*/test_*.py"))
+        self.assertEqual(set(re.findall(r'await_alert\([^,]+, "(\w+)"', sources)), set(alerts()))
+
     def test_no_query_uses_a_constant(self) -> None:
         for query in all_queries():
             self.assertNotRegex(query, ALWAYS_ZERO)

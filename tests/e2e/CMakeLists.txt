@@ -13,6 +13,7 @@ nw_optimised(nw_flood)
 add_dependencies(live_programs nw_flood)
 nw_timing(e2e_fairness e2e_first_burst e2e_reporting)
 
+nw_variant_cases(e2e_cluster_agreement *_leaderless_*)
 nw_variant_cases(e2e_cluster_certificates LongAway.*)
 nw_variant_cases(e2e_cluster_changes Growth.* Replacement.*)
 nw_variant_cases(e2e_cluster_disk_rollback *.test_[2-6]_*)

@@ -4,6 +4,7 @@ import json
 import socket
 import unittest
 
+from lab.alerts import await_alert, scrape
 from lab.appliance import Process, eventually, main
 from lab.hosts import FAR, ask
 from site_lab import PORT, Site, client_address, policy_with
@@ -49,7 +50,10 @@ class Admission(unittest.TestCase):
         site = self.open(nat={"ports": "40000-40499"})
         events = site.directory / "events"
         self.addCleanup(Process(site.gate, site.ctl_words("events", "--denied"), events).kill)
+        before = scrape(site)
         entry = self.exhaust("ports", remote=(FAR, PORT), step=100)
+        await_alert(site, "NeuwerkSourceThrottled", before, source=NOISY)
+        await_alert(site, "NeuwerkCapacityDrops", before, reason="dropped_no_port")
         self.assertEqual((entry["group_name"], entry["remote"]), ("office", f"{FAR}:{PORT}"))
         site.seen_by_udp(QUIET)
 

@@ -9,6 +9,7 @@ import threading
 import time
 from pathlib import Path
 
+from lab.alerts import await_alert
 from lab.appliance import ALLOW_ALL, BINARIES, Process, eventually, main, measured
 from lab.cluster import Cluster, ClusterTest, Pings, Writer
 from lab.hosts import FAR, TcpServer, answer_lines, ask
@@ -293,6 +294,7 @@ class LongAway(ClusterTest):
         _, detail = eventually(lambda: (check := nodes[2].check("certificates")) and not check[0] and check,
                                "the check says that the certificate has expired")
         self.assertRegex(detail, r"has expired on 20\d\d-\d\d-\d\dT")
+        await_alert(nodes[2], "NeuwerkCertificateExpiring")
         eventually(lambda: "the bootstrap token is not accepted" in nodes[2].log(), "refused")
         self.assertFalse(nodes[2].check("cluster")[0])
         write_tokens(nodes[2], {"k1": self.cluster.token})

@@ -8,6 +8,7 @@ import time
 import unittest
 from pathlib import Path
 
+from lab.alerts import await_alert
 from lab.appliance import ALLOW_ALL, BINARIES, Process, eventually, main, measured, policy_of, rule
 from lab.cluster import NETWORK, Cluster, ClusterTest, Node
 
@@ -77,6 +78,7 @@ class Changes(ClusterTest):
         self.assertIn(f"have {before}, want {before + 1}", detail)
         self.assertIn("more than 1024 nodes", detail)
         self.assertEqual(small.http("/ready")[0], 503)
+        await_alert(small, "NeuwerkPolicyNotApplied")
         small.warm_up()  # the old policy allows it, the new one does not
         for node in able:
             eventually(lambda node=node: node.check("policy_replication")[0], "in force")

@@ -7,6 +7,7 @@ import time
 import unittest
 from datetime import datetime
 
+from lab.alerts import await_alert
 from lab.appliance import eventually, main, measured
 from lab.cluster import Pings
 from lab.fleet import OTHER, WEB, FleetTest, leader_of, opening, policy_of_size
@@ -20,6 +21,7 @@ class Outage(FleetTest):
         node.await_version(control.push(opening(WEB)))
         control.daemon.kill()
         node.await_status(connected=False, has_config=True)
+        await_alert(node, "NeuwerkDataPlaneDisconnected")
         self.assertTrue(node.lets_only(WEB))
         node.await_ready()
         node.reboot()

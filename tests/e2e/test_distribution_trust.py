@@ -3,6 +3,7 @@ import socket
 import ssl
 from pathlib import Path
 
+from lab.alerts import await_alert, scrape
 from lab.appliance import ALLOW_ALL, eventually, main
 from lab.fleet import OTHER, WEB, FleetTest, Machine, opening
 
@@ -64,6 +65,7 @@ class Trust(FleetTest):
         node = self.fleet.data_plane(ports=True, address="192.168.100.1", node_id="victim").up()
         node.await_version(control.push(ALLOW_ALL))
         node.await_version(control.push(opening(WEB)))
+        before = scrape(control)
         for number, (deed, code) in enumerate([("flip", "hash_mismatch"), ("forge", "bad_signature"), ("cut", "hash_mismatch"),
                                                ("replay", "version_rollback")]):
             orders.write_text(deed)
@@ -73,6 +75,7 @@ class Trust(FleetTest):
             node.await_status(last_reload_error=code, config_version=2)
             self.assertTrue(node.lets_only(WEB))
         self.assertEqual(control.metric('dist_nacks_total{code="hash_mismatch"}'), 2)
+        await_alert(control, "NeuwerkBundleRejected", before)
         orders.unlink()
         self.assertEqual(self.push_by_command(control, opening(OTHER)).returncode, 0)
         self.assertTrue(node.lets_only(OTHER))

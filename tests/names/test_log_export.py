@@ -7,6 +7,7 @@ import time
 import unittest
 
 from lab import ipv6
+from lab.alerts import await_alert, scrape
 from lab.appliance import Appliance, eventually, main, measured, rule
 from lab.client_hellos import hello_of
 from lab.collectors import SYSLOG_PORTS, Collectors, json_lines, output_of
@@ -144,7 +145,7 @@ class LogExport(unittest.TestCase):
         self.assertEqual(collectors.syslog("tls"), [])
         rsyslog.signal(signal.SIGSTOP)
         self.addCleanup(rsyslog.signal, signal.SIGCONT)
-        asked = 0
+        asked, before = 0, scrape(self.appliance)
         while not self.outputs()["tcp"]["lost"]:
             self.assertLess(asked := asked + 500, 30000)
             for _ in range(500):
@@ -156,6 +157,7 @@ class LogExport(unittest.TestCase):
         self.assertRegex(self.appliance.ctl_run("log-export", "status").stdout, r"disk +\S+ +failing")
         self.assertRegex(self.appliance.ctl_run("status").stdout, r"log_export +warns ")
         self.assertIn(f'log_export_lost_total{{output="tcp"}} {self.outputs()["tcp"]["lost"]}\n', self.appliance.http("/metrics")[1])
+        await_alert(self.appliance, "NeuwerkLogLoss", before, output="tcp")
         rsyslog.signal(signal.SIGCONT)
         output_of("mount", "-o", "remount,size=32m", disk)
         eventually(lambda: len(matching(json_lines(disk / "log"), kind="dns_denied")) == asked, "the disk gets its queue")

@@ -8,6 +8,7 @@ import unittest
 from functools import partial
 
 from faults import signal_all
+from lab.alerts import await_alert, scrape
 from lab.appliance import BINARIES, Process, eventually, main, policy_of, rule
 from lab.hosts import FAR, TcpServer, answer_lines, ask
 from lab.network_daemons import ip
@@ -110,6 +111,19 @@ class SlowHealth(PairTest):
                 self.await_words(node, f"keepalived is stopped or silent {words}", *command)
             self.assertIn(metric, node.http("/metrics")[1])
         self.assertIn("keepalived is stopped", self.first.ctl_run("pair", "handover").stderr)
+        await_alert(self.first, "NeuwerkPairKeepalivedDown")
+
+    def test_alerts_fire_for_a_peer_that_cannot_serve_and_for_two_active_nodes(self):
+        self.pair.start(allowing(LINES))
+        before = scrape(self.first)
+        ip(self.second.gate, "route delete default")
+        await_alert(self.first, "NeuwerkPairPeerNotReady", before)
+        ip(self.second.gate, "route add default via 203.0.113.10")
+        self.pair.await_healthy()
+        for node in self.pair.nodes:
+            node.gate.run("nft", "add table ip cut; add chain ip cut out { type filter hook output priority 0; }; "
+                          "add rule ip cut out ip protocol vrrp drop", check=True)
+        await_alert(self.first, "NeuwerkPairRoles", before)
 
     def test_a_node_that_lacks_the_current_policy_does_not_serve(self):
         """VRRP passes, but the state does not."""
@@ -117,6 +131,7 @@ class SlowHealth(PairTest):
         self.second.gate.run("nft", "add table ip cut; add chain ip cut in { type filter hook input priority 0; }; "
                              "add rule ip cut in ip saddr 10.0.0.251 ip protocol { tcp, udp } drop", check=True)
         self.await_words(self.second, "packets between the nodes are lost (the peer answers VRRP)", "pair", "status")
+        await_alert(self.second, "NeuwerkPairNotInSync")
         self.second.apply(allowing(LINES))
         self.pair.await_active(self.second)
         eventually(lambda: not self.first.virtual_addresses(), "node 1 yields")

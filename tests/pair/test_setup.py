@@ -2,6 +2,7 @@
 import re
 import unittest
 
+from lab.alerts import await_alert
 from lab.appliance import ALLOW_ALL, ROOT, eventually, main
 from lab.fabric_daemons import fabric
 from lab.hosts import FAR, TcpServer, answer_lines, ask
@@ -41,6 +42,7 @@ class Setup(unittest.TestCase):
         self.pair.start()
         for command in (["status"], ["pair", "status"], ["cluster", "info"]):
             self.await_words(self.first, "dataplane.nat.mapping is endpoint_dependent here, but endpoint_independent on the peer", *command)
+        await_alert(self.first, "NeuwerkPairSettingsDiffer")
         alerted = set(re.findall(r"pair_\w+", (ROOT / "monitoring/alerts.yaml").read_text()))
         alerted -= {"pair_active", "pair_takeover_here", "pair_takeover_failing"}  # tests/aws/test_takeover.py has a route takeover.
         eventually(lambda: set(re.findall(r"(?m)^(pair_\w+) 1$", self.second.http("/metrics")[1])) >= alerted, "each metric of an alert is 1")
