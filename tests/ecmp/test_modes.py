@@ -8,7 +8,6 @@ from lab.ecmp_traffic import CLOSED_PORT, DeniedTraffic, OpenConnections, look_u
 from lab.hosts import FAR
 
 LOOKUP_COUNT, CONNECTION_COUNT = 2000, 90
-GRANT_WAIT_MS = 2000  # Beside other tests, a node can wait so long for a CPU that the default would count it as slow.
 
 
 class Cases:
@@ -23,8 +22,6 @@ class Cases:
             print(self.site.logs(), flush=True)
 
     def test_no_syn_is_lost_after_2000_lookups_with_deny_and_with_reject(self) -> None:
-        for node in self.site.nodes:
-            node.config["dns"]["grant_wait_ms"] = GRANT_WAIT_MS
         self.site.start(policy())
         for action in ("deny", "reject"):
             self.site.apply(policy(action))
@@ -49,8 +46,10 @@ class Cases:
 
     def join(self, node, held: OpenConnections) -> None:
         cached = [self.site.resolve(fresh_name()) for _ in range(CONNECTION_COUNT)]
+        node.config["balancer"]["drain_idle_secs"] = 6
         node.boot()
         self.site.await_routes(self.site.nodes)
+        eventually(lambda: "drain_idle_secs is 5 here, but 6 on gate3" in str(self.site.nodes[0].check("member_settings")), "the difference is named")
         seen = {visit(self.site, address) for address in cached}
         self.assertEqual(seen, {each.public for each in self.site.nodes}, "the new node knows the earlier answers")
         self.assertEqual(list(held.use()), ["alive"])

@@ -21,13 +21,14 @@ from collections.abc import Iterable
 from typing import Any, Self
 
 from lab import dns_proxy
-from lab.appliance import MODE, SCRATCH, eventually, shell
+from lab.appliance import MODE, SCRATCH, Process, eventually, shell
 from lab.bird import PACKAGING, SHIPPED, Bird, Service, configuration
 from lab.certificates import certify, self_signed
 from lab.fabric_daemons import await_whole, fabric
 from lab.fleet import Machine
 from lab.hosts import FAR, Host, TcpServer, answer_lines
 from lab.network_daemons import enable_ipv6, ip
+from lab.socket_store import SocketStore
 
 Json = dict[str, Any]
 MODES = ("raft", "leaderless", "data-planes")
@@ -72,6 +73,7 @@ class Gateway(Machine):
     """Node n has the addresses that end in 10+n."""
     bird: Bird
     announcer: Service
+    _sockets: SocketStore | None = None
 
     def __init__(self, site: "ActiveGateways", number: int, **dataplane: Any):
         mode = MODE or {"mode": "native" if number % 2 else "generic"}
@@ -106,14 +108,18 @@ class Gateway(Machine):
             ip(self.gate, f"address add 2001:db8::{last}/64 dev inside", f"address add 2001:db8:2::{last}/64 dev outside",
                f"route add {CLIENTS6} via {ROUTER6}", f"route add default via {UPLINK6}")
 
+    def _start_process(self, words: list[object]) -> Process:
+        self._sockets = self._sockets or self.site.enter_context(contextlib.closing(SocketStore(self.directory / "notify")))
+        return self._sockets.start(self.gate, words, self.log_file)
+
     def start_bird(self) -> None:
         more = {"PRIORITY": self.number} if self.site.has_ipv6 else {}
         self.bird = Bird(self.gate, self.directory, configuration("node.conf", *["node-ipv6.conf"] * self.site.has_ipv6, NODE=self.address, **more))
 
-    def start_announcer(self) -> None:
+    def start_announcer(self, **more: object) -> None:
         environment = {"NEUWERK_ANNOUNCE_PREFIXES": f"0.0.0.0/0 ::/0 {CLIENTS6}"} if self.site.has_ipv6 else {}
         self.announcer = Service(self.gate, PACKAGING / "neuwerk-announce.service", self.directory / "announce.log",
-                                 NEUWERK_SOCKET=self.socket, **environment)
+                                 NEUWERK_SOCKET=self.socket, **environment, **more)
 
     def boot(self) -> None:
         self._connect("master lan")
@@ -130,6 +136,9 @@ class Gateway(Machine):
         _kill_processes(self.gate)
         for process in (self.daemon, self.bird, self.announcer):
             process.kill()
+        if self._sockets:
+            self._sockets.close()
+        self._sockets = None
         self.gate.run("tc", "-force", "-batch", "-", input="qdisc delete dev inside clsact\nqdisc delete dev outside clsact")
         for family in ("-4", "-6"):
             self.gate.run("ip", family, "route", "flush", "table", "20179")
@@ -223,7 +232,8 @@ class ActiveGateways(contextlib.ExitStack):
             node.config["fabrics"] = [entry]
 
     def _configure_leaderless(self) -> None:
-        self._join_fabric(records=True)
+        if len(self.nodes) > 1:
+            self._join_fabric(records=True)
 
     def _configure_raft(self) -> None:
         self._join_fabric()
@@ -261,7 +271,8 @@ class ActiveGateways(contextlib.ExitStack):
             with node._log_on_failure():
                 eventually(lambda node=node: node.http("/health")[0] or not node.is_running(), "started", TIMEOUT_S)
                 assert node.is_running(), "neuwerkd ended"
-        await_whole(nodes)
+        if len(self.nodes) > 1:
+            await_whole(nodes)
         eventually(lambda: all(node.lacks_at_most_a_policy() for node in nodes) or self.mode == "data-planes", "started", TIMEOUT_S)
         self.apply(document)
         self.await_routes(nodes)

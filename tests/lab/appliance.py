@@ -92,9 +92,9 @@ def shell(script):
 class Process:
     """A program in a namespace, its output in a log; ended by its id."""
 
-    def __init__(self, host, words, log):
+    def __init__(self, host, words, log, descriptors=()):
         with open(log, "ab") as output:
-            self._child = subprocess.Popen(host.command(*words), stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+            self._child = subprocess.Popen(host.command(*words), stdin=subprocess.DEVNULL, stdout=output, stderr=output, pass_fds=descriptors)
         self.pid = self._child.pid
 
     def is_running(self):
@@ -120,6 +120,7 @@ class Process:
 
 class Appliance:
     falls_back = False  # A test sets it if its ports ask for native mode and cannot have it.
+    binaries = BINARIES
     _expected_mode = None
 
     def __init__(self, name, form="two-arm", policy=None, start=True, **dataplane):
@@ -193,7 +194,10 @@ class Appliance:
     def launch(self):
         """Starts neuwerkd, without waiting for it."""
         self._expected_mode = "generic" if self.falls_back else requested_mode(self._ports())
-        self.daemon = Process(self.gate, [BINARIES / "neuwerkd", "--config", self.write_config()], self.log_file)
+        self.daemon = self._start_process([self.binaries / "neuwerkd", "--config", self.write_config()])
+
+    def _start_process(self, words):
+        return Process(self.gate, words, self.log_file)
 
     def lacks_at_most_a_policy(self):
         """It is ready, or would be if somebody had ever written a policy."""

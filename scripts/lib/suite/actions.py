@@ -79,7 +79,7 @@ def raft_mutants(part: int, part_count: int) -> Action:
 
 def rolling_upgrade(runner: Runner) -> None:
     first_tier.install(runner)
-    if programs := runner.named("dev", ["names_upgrade", "names_upgrade_meanings", "pair_upgrade"]):
+    if programs := runner.named("dev", ["names_upgrade", "names_upgrade_meanings", "pair_upgrade", "ecmp_upgrade"]):
         runner.require(f"the build of release {LAST_RELEASE}", "scripts/build", LAST_RELEASE)
         runner.build("dev", "live_programs")
         previous = BUILD / "against" / LAST_RELEASE / "build/release/bin"
