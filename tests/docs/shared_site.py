@@ -56,6 +56,20 @@ class SharedSite(contextlib.ExitStack):
         """Plugs in or pulls all cables of the node."""
         shell("; ".join(f"ip -n {SWITCH} link set {port} {'up' if is_plugged else 'down'}" for port in self._ports[node]))
 
+    def add_client_network(self) -> tuple[Machine, Machine]:
+        """Gives the client's machine the addresses of a router. Returns it, and a new client behind it."""
+        router, client = f"{PREFIX}-client", f"{PREFIX}-routed"
+        self.enter_context(namespace(client))
+        self.callback(shell, f"nw_end_processes {router}")
+        shell(f"""
+            ip -n {router} address flush dev {INSIDE}; ip -n {router} address add 10.0.0.1/24 dev {INSIDE}
+            nw_cable {client} eth0 - {router} clients -
+            ip -n {router} address add 10.0.1.1/24 dev clients
+            ip -n {client} address add 10.0.1.10/24 dev eth0; ip -n {client} route add default via 10.0.1.1""")
+        routed = start_machine(self, client)
+        routed.path("/etc/resolv.conf").write_text("nameserver 10.0.53.53\n")
+        return start_machine(self, router, "10.0.0.1"), routed
+
     def _add_node(self, number: int, inside: str) -> Machine:
         host, management = f"node{number}", f"192.168.9.{10 + number}"
         self.enter_context(namespace(f"{PREFIX}-{host}"))

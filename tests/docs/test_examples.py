@@ -153,7 +153,7 @@ class SeveralGateways(unittest.TestCase):
         for number in (1, 2, 3):
             self.start_active_gateway(site, number)
         apply(site.nodes[0], PRESETS.replace("10.0.0.0/24", "10.0.1.0/24"))
-        eventually(lambda: router.run("ip", "nexthop").stdout.count(" via ") == 3, "three next hops", TIMEOUT_S)
+        eventually(lambda: router.run("ip", "nexthop").stdout.count(" via ") == 6, "two next hops for each node", TIMEOUT_S)
         self.assertEqual(run(site.client, "dig +short -b 10.0.1.10 @10.0.53.53 deb.debian.org").strip(), FAR)
         run(site.client, "curl --fail --fail-early --silent --max-time 10 --interface 10.0.1.10 -H 'Connection: close' "
                          f"--resolve deb.debian.org:80:{FAR} 'http://deb.debian.org/[1-60]'")

@@ -72,7 +72,7 @@ class Several(unittest.TestCase):
         }).follow()
 
     def follow_cluster_quick_start(self, site: SharedSite, hosts: dict[str, Machine]) -> None:
-        first, second, third, _ = site.nodes
+        first, second, third, *_ = site.nodes
 
         def await_revision(machine: Machine, revision: int) -> None:
             eventually(lambda: re.search(rf'"enforced_revision": *{revision}\b', machine.type("neuwerkctl -o json policy status").text),
@@ -145,6 +145,35 @@ class Several(unittest.TestCase):
             "Replace the CA": lambda: self.run_on(fourth, "systemctl stop neuwerkd") and None,
             "neuwerkctl cluster ca rotate --without-missing": only_one_is_missing,
         }).follow()
+
+    def test_a_cluster_becomes_active_gateways(self) -> None:
+        """The client of the first page becomes the router."""
+        site = self.enterContext(SharedSite([f"10.0.0.{n}" for n in range(11, 14)], has_management=True))
+        first, second, third = site.nodes
+        hosts = {"": first, "node1": first, "node2": second, "node3": third, "all": Everywhere(*site.nodes), "client": site.client}
+        self.follow_cluster_quick_start(site, hosts)
+        router, client = site.add_client_network()
+
+        def await_output(machine: Machine, words: str, wanted: str, count: int) -> None:
+            try:
+                eventually(lambda: machine.type(words).text.count(wanted) == count, f"{count} times {wanted} in {words}", TIMEOUT_S)
+            except AssertionError as failure:
+                failure.add_note("".join(each.type("birdc show protocols; tail /var/log/{bird,neuwerk}*.log").text for each in (first, router)))
+                raise
+
+        def await_routes() -> None:
+            await_output(router, "ip nexthop", " via ", 6)
+
+        Reader("docs/start/active-gateways.md", hosts | {"router": router, "client": client}, before={
+            "neuwerkctl fabric members": lambda: await_output(third, "neuwerkctl fabric members", "alive", 3),
+            "ip nexthop | grep -o 'via [0-9.]*' | sort -u": await_routes,
+            "neuwerkctl cluster info | grep ^drained": lambda: await_output(first, "neuwerkctl cluster info", "\ndrained", 1),
+        }).follow()
+        await_routes()
+        self.run_on(client, "curl --fail --fail-early --silent --max-time 10 -H 'Connection: close' 'http://example.com/[1-60]'")
+        for node in site.nodes:
+            checks = json.loads(self.run_on(node, "neuwerkctl -o json status"))["checks"]
+            self.assertEqual([each for each in checks if not each["ok"] or each["name"] == "member_settings"], [])
 
     def test_a_control_plane_and_a_data_plane(self) -> None:
         control, north = self.machines(2)

@@ -160,6 +160,9 @@ def write_packages(machine: Machine) -> None:
     tmpfiles = (ROOT / "userspace/packaging/debian/neuwerk.tmpfiles").read_text()
     with tarfile.open(machine.path("build/packages/neuwerk_test.deb"), "w") as package:
         package.add(installation() / "usr", "usr")
+        shared = tarfile.TarInfo("usr/share/neuwerk")  # where the real package has these files
+        shared.type, shared.linkname = tarfile.SYMTYPE, "../local/share/neuwerk"
+        package.addfile(shared)
         for path, mode in re.findall(r"^d /(\S+) (\d+)", tmpfiles, re.MULTILINE):
             directory = tarfile.TarInfo(path)
             directory.type, directory.mode = tarfile.DIRTYPE, int(mode, 8)
