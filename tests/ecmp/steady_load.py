@@ -27,7 +27,8 @@ class SteadyLoad(contextlib.ExitStack):
         for _ in range(download_count):
             connection = self.enter_context(site.client.connect((FAR, DOWNLOAD)))
             self.downloads[connection] = site.node_with(connection.recv(15, socket.MSG_WAITALL).decode().strip())
-        self._pool = self.enter_context(ThreadPoolExecutor(WAITING_LIMIT))
+        self._pool = ThreadPoolExecutor(WAITING_LIMIT)
+        self.callback(self._pool.shutdown, cancel_futures=True)
         self._looking_up = threading.Event()
         self._looking_up.set()
         self._threads = [self._pool.submit(self._send), self._pool.submit(self._look_up, 1 / lookups_per_second)]

@@ -92,6 +92,7 @@ def kill(process: str, node: Gateway) -> None:
     else:
         os.kill(process_id(process, node), signal.SIGKILL)
     if process != "poller":
+        getattr(node, process).kill()  # reaps it
         await_withdrawal(node)
         {"daemon": node.launch, "bird": node.start_bird, "announcer": node.start_announcer}[process]()
 

@@ -69,7 +69,7 @@ void Dns::restore()
 	grants_.emplace(names::Grants::Options{context_.clock, memory.grants, memory.hash_seed,
 					       config_.idle_s, config_.refresh_s, config_.sweep_period_s,
 					       std::bind_front(open_contacts, memory)});
-	zone_.restore();
+	zone_.restore(*grants_);
 	if (is_on())
 		prefetch_.emplace(context_, named_sets_, *grants_, server_);
 	if (is_on())

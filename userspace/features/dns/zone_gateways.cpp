@@ -38,8 +38,9 @@ ZoneGateways::ZoneGateways(const Context &context, FabricNode &fabric)
 }
 
 // Queries have been waiting during a restart, and their grants must reach the members too.
-void ZoneGateways::restore()
+void ZoneGateways::restore(const names::Grants &grants)
 {
+	delivered_grants_ = &grants;
 	nw_slow_path *slow_path = context_.enforcer.shared_memory().slow_path;
 	if (!slow_path)
 		return;
@@ -156,7 +157,7 @@ names::Ticket ZoneGateways::deliver(std::span<const names::Grant> grants)
 {
 	std::string encoded;
 	for (const names::Grant &grant : grants)
-		names::encode(grant.shifted(-grants_.load()->now_s()), encoded);
+		names::encode(grant.shifted(-delivered_grants_->now_s()), encoded);
 	const std::lock_guard lock(mutex_);
 	const names::Ticket ticket = encoded.empty() ? 0 : delivery_.add(encoded, context_.clock.now());
 	note_change();

@@ -20,7 +20,8 @@ public:
 
 	ZoneGateways(const Context &context, FabricNode &fabric);
 
-	void restore(); // Call it before the first query is answered, also if the DNS proxy is off.
+	// Call it before the first query is answered, also if the DNS proxy is off.
+	void restore(const names::Grants &grants);
 	void start(names::Grants &grants); // does nothing without dns.fabric
 	void stop();
 	// A pair calls it from its constructor on. No answer waits for a standby, and a pair needs no join:
@@ -78,6 +79,7 @@ private:
 	Links &links_;
 	DirectMessages &messages_;
 	const std::uint64_t message_id_;
+	const names::Grants *delivered_grants_ = nullptr; // from restore() on: deliver() may precede start()
 	std::atomic<names::Grants *> grants_ = nullptr;
 	std::atomic<Instant> started_at_ = Instant(), collects_until_ = Instant();
 	std::atomic<bool> is_forwarding_, is_pair_ = false, has_gateways_ = false, has_joined_ = false;
