@@ -75,7 +75,7 @@ SHARDS = [
           ("userspace/dataplane/sharing/", "userspace/features/pair/", "tests/pair/")),
     Stage("soak-availability", Soak(["pair_availability"], environment={"NW_CASES": "*_at_both", "NW_OMITTED_CASES": "*_and_*"}), 8,
           ("userspace/features/pair/", "tests/pair/")),
-    Stage("soak-zone", Soak(["ecmp_availability"]), 8, ("userspace/features/dns/", "userspace/features/balancer/", "userspace/packaging/ecmp/", "tests/ecmp/")),
+    Stage("soak-zone", Soak(["ecmp_availability"]), 9, ("userspace/features/dns/", "userspace/features/balancer/", "userspace/packaging/ecmp/", "tests/ecmp/")),
     Stage("mutants-leaderless", command("tests/simulator/run-mutants", "leaderless"), 3, ("userspace/cluster/leaderless/", "tests/leaderless/")),
     *(Stage(f"soak-raft-{part}", Soak(SIMULATORS, "release", " ".join(SIMULATORS), environment={"NW_PART": f"{part}/2"}), 10,
             (*RAFT, "tests/simulator/")) for part in (1, 2)),

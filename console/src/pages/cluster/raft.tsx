@@ -47,7 +47,9 @@ export function RaftHealth({ leader, nodes, voters_connected, quorum }: ClusterI
 
 const state = ({ connected, status, drained, away_ms }: ClusterInfoNode) => (
 	<>
-		<Badge tone={connected ? (status === "active" ? "good" : "warn") : "bad"}>{connected ? status : "unreachable"}</Badge>{" "}
+		<Badge tone={connected ? (status === "active" ? "good" : "warn") : "bad"}>
+			{connected ? status : "unreachable"}
+		</Badge>{" "}
 		{away_ms !== undefined && <span class="muted small">for {duration(away_ms / 1000)}</span>}{" "}
 		{drained && <Badge tone="warn">drained</Badge>}
 	</>
