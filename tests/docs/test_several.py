@@ -146,11 +146,22 @@ class Several(unittest.TestCase):
             "neuwerkctl cluster ca rotate --without-missing": only_one_is_missing,
         }).follow()
 
+    def add_active_gateway(self, member: Machine, new: Machine) -> None:
+        """The new node gets no setting but the lines of `member-config`."""
+        write_packages(new)
+        self.run_on(new, "apt install ./build/packages/neuwerk*.deb && install -d -m 700 /var/lib/neuwerk && "
+                         "neuwerkctl setup --inside eth1 --outside eth0 --management eth2 --yes")
+        self.run_on(member, f"neuwerkctl cluster member-config {new.address} >member.yaml && scp member.yaml {new.address}: && "
+                            f"scp -p /var/lib/neuwerk/bootstrap-token {new.address}:/var/lib/neuwerk/")
+        self.run_on(new, "cat ~/member.yaml >>/etc/neuwerk/config.yaml && ip route add 10.0.1.0/24 via 10.0.0.1 && systemctl start neuwerkd && "
+                         "sed s/10.0.0.11/10.0.0.14/ /usr/share/neuwerk/ecmp/node.conf >/etc/bird/bird.conf && "
+                         "systemctl restart bird && systemctl enable --now neuwerk-announce")
+
     def test_a_cluster_becomes_active_gateways(self) -> None:
         """The client of the first page becomes the router."""
-        site = self.enterContext(SharedSite([f"10.0.0.{n}" for n in range(11, 14)], has_management=True))
-        first, second, third = site.nodes
-        hosts = {"": first, "node1": first, "node2": second, "node3": third, "all": Everywhere(*site.nodes), "client": site.client}
+        site = self.enterContext(SharedSite([f"10.0.0.{n}" for n in range(11, 15)], has_management=True))
+        first, second, third, fourth = site.nodes
+        hosts = {"": first, "node1": first, "node2": second, "node3": third, "all": Everywhere(first, second, third), "client": site.client}
         self.follow_cluster_quick_start(site, hosts)
         router, client = site.add_client_network()
 
@@ -158,22 +169,21 @@ class Several(unittest.TestCase):
             try:
                 eventually(lambda: machine.type(words).text.count(wanted) == count, f"{count} times {wanted} in {words}", TIMEOUT_S)
             except AssertionError as failure:
-                failure.add_note("".join(each.type("birdc show protocols; tail /var/log/{bird,neuwerk}*.log").text for each in (first, router)))
+                failure.add_note("".join(each.type("birdc show protocols; ip route; tail /var/log/neuwerk*.log").text for each in (*site.nodes, router)))
                 raise
-
-        def await_routes() -> None:
-            await_output(router, "ip nexthop", " via ", 6)
 
         Reader("docs/start/active-gateways.md", hosts | {"router": router, "client": client}, before={
             "neuwerkctl fabric members": lambda: await_output(third, "neuwerkctl fabric members", "alive", 3),
-            "ip nexthop | grep -o 'via [0-9.]*' | sort -u": await_routes,
+            "ip nexthop | grep -o 'via [0-9.]*' | sort -u": lambda: await_output(router, "ip nexthop", " via ", 6),
             "neuwerkctl cluster info | grep ^drained": lambda: await_output(first, "neuwerkctl cluster info", "\ndrained", 1),
         }).follow()
-        await_routes()
+        self.add_active_gateway(first, fourth)
+        await_output(fourth, "neuwerkctl fabric members", "alive", 4)
+        await_output(router, "ip nexthop", " via ", 8)
         self.run_on(client, "curl --fail --fail-early --silent --max-time 10 -H 'Connection: close' 'http://example.com/[1-60]'")
         for node in site.nodes:
-            checks = json.loads(self.run_on(node, "neuwerkctl -o json status"))["checks"]
-            self.assertEqual([each for each in checks if not each["ok"] or each["name"] == "member_settings"], [])
+            await_output(node, "neuwerkctl status", "FAILS", 0)
+            self.assertNotIn("member_settings", self.run_on(node, "neuwerkctl status"))
 
     def test_a_control_plane_and_a_data_plane(self) -> None:
         control, north = self.machines(2)

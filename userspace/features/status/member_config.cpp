@@ -88,25 +88,30 @@ bool admits(const dataplane::HostService &service, const Address &address)
 	       });
 }
 
-// A data port admits a listener only from the sources of its host service.
-std::string admission_advice(const Config &config, std::uint16_t port, bool is_of_pair,
-			     const Address &address)
+// A data port admits a listener only from the sources of its host service. Without `address`, the new member
+// has an unknown one in the network of `own`.
+std::string admission_advice(const Config &config, std::uint16_t port, bool is_of_pair, const Address &own,
+			     const std::optional<Address> &address)
 {
 	bool is_restricted = false;
 	for (const dataplane::HostService &service : config.dataplane.host_services) {
 		if (service.port != port)
 			continue;
-		if (admits(service, address))
+		if (address ? admits(service, *address) : service.sources.empty())
 			return {};
 		is_restricted = true;
 	}
 	if (!is_restricted)
 		return {};
+	if (!address)
+		return text("# On each member, the sources of port ", port,
+			    " in dataplane.host_services must include the new address beside ",
+			    format_address(own), ".\n");
 	if (is_of_pair)
 		return text("# First run this on both nodes of the pair, one after the other:\n"
 			    "#   neuwerkctl pair setup --member ",
-			    format_address(address), " && systemctl restart neuwerkd\n");
-	return text("# First add ", format_address(address), " to the sources of port ", port,
+			    format_address(*address), " && systemctl restart neuwerkd\n");
+	return text("# First add ", format_address(*address), " to the sources of port ", port,
 		    " in dataplane.host_services on each member.\n");
 }
 
@@ -114,14 +119,20 @@ std::string admission_advice(const Config &config, std::uint16_t port, bool is_o
 struct SharedPorts {
 	const Config &config;
 	const Address &new_address;
+	std::optional<Address> first_own = {}; // The new address is in the network of this one.
 	std::string advice = {};
 	std::vector<dataplane::HostService> services = {}; // for the new member
 
+	[[nodiscard]] std::optional<Address> new_address_beside(const Address &own) const
+	{
+		return own == first_own.value_or(own) ? std::optional(new_address) : std::nullopt;
+	}
 	// `own` is this node's address there, which its own entries need not list.
 	void add(std::uint16_t port, const std::optional<Address> &own, bool is_of_pair = false)
 	{
+		first_own = first_own ? first_own : own;
 		if (own)
-			advice += admission_advice(config, port, is_of_pair, new_address);
+			advice += admission_advice(config, port, is_of_pair, *own, new_address_beside(*own));
 		for (dataplane::HostService service : config.dataplane.host_services) {
 			if (service.port != port || service.is_remote)
 				continue;
@@ -155,11 +166,16 @@ Result<std::string> member_config(const api::Services &services, const Config &c
 			return tl::unexpected(running.error());
 		const FabricConfig &fabric = link->config();
 		const std::vector<fabric::Member> members = link->members();
+		const Address own = members.empty() ? address : members.front().endpoint.address;
 		for (const auto &bind : {fabric.bind, fabric.data_bind})
-			if (bind && !members.empty())
-				listeners.add(bind->port, members.front().endpoint.address,
+			if (bind)
+				listeners.add(bind->port, own,
 					      config.gossip.merges_records && fabric.name == "pair");
-		lines += fabric_member_lines(*link, fabric.name == config.gossip.records_fabric, address);
+		// In another network, the member advertises the address that faces its peers.
+		const Address any = parse_address(own.is_ipv4() ? "0.0.0.0" : "::").value_or(address);
+		lines += fabric_member_lines(*link, fabric.name == config.gossip.records_fabric,
+					     fabric.bind ? listeners.new_address_beside(own).value_or(any)
+							 : address);
 	}
 	for (const std::uint16_t port : {bgp_port, bfd_port})
 		listeners.add(port, std::nullopt);
