@@ -104,6 +104,8 @@ FORMATS = {
     "list updates": ("userspace/cluster/distribution/list_updates", "neuwerk lists "),
     "`threat-findings.json`": ("userspace/features/threats/threats.h", "findings_format = "),
     "`history.db`": ("userspace/telemetry/history/", "history_format = "), "`changes.db`": ("userspace/features/changes/", "changes_format = "),
+    "reports of members": ("userspace/features/member_reports/member_report.h", "int format = "),
+    "blocks of a Raft cluster": ("userspace/features/blocklist/stored_blocks.cpp", "block_record_format = "),
     "`rule-hits`": ("userspace/telemetry/usage/rule_usage.cpp", "neuwerk rule-hits "),
     "store/state.db": ("userspace/store/state/", "schema_version = "), "store/raft.db": ("userspace/store/consensus/", "schema_version = "),
     "audit.db": ("userspace/telemetry/findings/", "schema_version = "), "pinned BPF maps": ("bpf/abi/", "#define NW_ABI_VERSION "),

@@ -12,32 +12,17 @@ import unittest
 from functools import partial
 
 from lab.active_gateways import ActiveGateways, Gateway, policy
-from lab.appliance import eventually, main, measured
+from lab.appliance import main, measured
 from lab.network_daemons import ip
 from steady_load import DOWNLOADS, SteadyLoad
 
 IS_SOAK = bool(os.environ.get("NW_SOAK"))
 DOWNLOAD_COUNT, LOOKUPS_PER_SECOND = (100, 50) if IS_SOAK else (30, 15)
-SETTLING_S, FAULT_S, READY_TIMEOUT_S = 1, 3, 90
-
-
-def await_ready(node: Gateway) -> None:
-    with node._log_on_failure():
-        eventually(lambda: node.http("/ready/dataplane")[0] == 200, f"node {node.number} is ready", READY_TIMEOUT_S)
+SETTLING_S, FAULT_S = 1, 3
 
 
 def await_withdrawal(node: Gateway) -> None:
     node.site.await_routes(each for each in node.site.nodes if each is not node)
-
-
-def restart(node: Gateway) -> None:
-    assert node.stop() == 0
-    node.launch()
-
-
-def upgrade(node: Gateway) -> None:
-    (node.directory / "run/poller-for").unlink()  # The poller then counts as one of another version.
-    restart(node)
 
 
 def pause(duration_s: float, count: int, node: Gateway) -> None:
@@ -97,7 +82,7 @@ def kill(process: str, node: Gateway) -> None:
         {"daemon": node.launch, "bird": node.start_bird, "announcer": node.start_announcer}[process]()
 
 
-PLANNED = {"restart": restart, "upgrade": upgrade, "reload": lambda node: os.kill(node.daemon.pid, signal.SIGHUP),
+PLANNED = {"restart": Gateway.restart, "upgrade": Gateway.upgrade, "reload": lambda node: os.kill(node.daemon.pid, signal.SIGHUP),
            "short_pauses": partial(pause, 0.3, 5), "long_pause": partial(pause, 2, 1), "busy_cores": keep_cores_busy}
 WITHDRAWING = {"drain": drain, **{f"lost_{side}_link": partial(lose_link, side) for side in ("inside", "outside")},
                **{f"{process}_{how.__name__}": partial(how, process) for how in (kill, hang) for process in ("daemon", "poller", "bird", "announcer")},
@@ -129,7 +114,7 @@ class Availability(unittest.TestCase):
         with SteadyLoad(site, DOWNLOAD_COUNT, LOOKUPS_PER_SECOND) as load:
             time.sleep(SETTLING_S)
             (PLANNED | WITHDRAWING)[event](node)
-            await_ready(node)
+            node.await_forwarding()
             site.await_routes(site.nodes)
             time.sleep(SETTLING_S)
             (attempts, attempt_count), downloads = load.lost_attempts(), load.lost_downloads()

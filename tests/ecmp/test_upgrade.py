@@ -7,7 +7,6 @@ from unittest import mock
 from lab.active_gateways import ActiveGateways, policy
 from lab.appliance import BINARIES, main, measured
 from steady_load import DOWNLOADS, SteadyLoad
-from test_availability import await_ready, upgrade
 
 PREVIOUS = os.environ.get("NW_PREVIOUS_BIN_DIR", "")
 DOWNLOAD_COUNT, LOOKUPS_PER_SECOND = 100, 50
@@ -19,8 +18,8 @@ class Upgrade(unittest.TestCase):
         with SteadyLoad(site, DOWNLOAD_COUNT, LOOKUPS_PER_SECOND) as load:
             for node in site.nodes:
                 node.binaries = BINARIES
-                upgrade(node)
-                await_ready(node)
+                node.upgrade()
+                node.await_forwarding()
                 site.await_routes(site.nodes)
             (attempts, attempt_count), downloads = load.lost_attempts(), load.lost_downloads()
         measured(f"of {attempt_count} new connections {dict(attempts)}, of {DOWNLOAD_COUNT} downloads {downloads.total()} were lost")

@@ -127,6 +127,19 @@ class Gateway(Machine):
         self.start_announcer()
         self.launch()
 
+    def restart(self) -> None:
+        assert self.stop() == 0
+        self.launch()
+
+    def upgrade(self) -> None:
+        (self.directory / "run/poller-for").unlink()  # The poller then counts as one of another version.
+        self.restart()
+
+    def await_forwarding(self) -> None:
+        with self._log_on_failure():
+            eventually(lambda: not self.is_running() or self.http("/ready/dataplane")[0] == 200, f"node {self.number} is ready", 2 * TIMEOUT_S)
+            assert self.is_running(), f"neuwerkd has ended with {self.daemon.exit_code()}"
+
     def unplug(self) -> None:
         """The node falls silent. Its links keep their carrier, so only BFD can tell the router."""
         self._connect("nomaster")

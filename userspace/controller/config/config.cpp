@@ -63,9 +63,10 @@ ConfigKeys general_keys(Config &config)
 	PolicyConfig &policy = config.policy;
 	// ConfigReader::parse() has applied the content.
 	const auto read_defaults = [](ConfigReader &top, std::string_view key) {
-		if (top.has(key) && !top.is_null(key) && !top.is_section(key))
-			top.refuse(key, "must be a mapping of keys");
-		top.pass_over(key);
+		if (top.is_section(key))
+			top.pass_over(key);
+		else
+			top.section(key, [](ConfigReader &) {}); // refuses any other value
 	};
 	const auto read_data_interface = [&config](const std::string &written) {
 		return parse_interface(written).map([&](const std::string &name) {
@@ -75,7 +76,7 @@ ConfigKeys general_keys(Config &config)
 	// clang-format off
 	return {
 		{"version", KeyValue{"`1`", R"({"const": 1})"}.shows("1").read_by(read_version), "Format of the file. A file with a fabric, a distribution section or Runway's `listeners` can omit it.", {.fallback = "required"}},
-		{"gateway_defaults", KeyValue{"sections of this file", R"({"type": "object"})"}.read_by(read_defaults), "Settings that apply where the file has none of its own, on a node with data ports. Entries of `dataplane.host_services` are added. [`cluster member-config`](../cluster/modes.md#settings-that-members-share) prints this section."},
+		{"gateway_defaults", KeyValue{"sections of this file", R"({"type": "object", "$ref": "#"})"}.read_by(read_defaults), "Settings that apply where the file has none of its own, on a node with data ports. Entries of `dataplane.host_services` are added. [`cluster member-config`](../cluster/modes.md#settings-that-members-share) prints this section."},
 		{"bootstrap.management_interface", setting::parsed(config.management_interface, "interface name", parse_interface).shows(yaml_or_null(config.management_interface)), "Its first IPv4 address is the *management address*, which is otherwise `127.0.0.1`.", {.fallback = "none", .otherwise = "none, the listeners are on 127.0.0.1"}},
 		{"bootstrap.data_interface", setting::string("interface name").parsed_by(read_data_interface), "Shorthand for `dataplane.ports` with one port of side `both`. Set only one of the two keys."},
 		{"policy.default", setting::choice(policy.default_allow, {{"allow", true}, {"deny", false}}), "It applies to a [policy](policy.md) that omits `default_policy`. Until the first policy is applied, all traffic is denied regardless of this key.", {.applied_by = AppliedBy::reload}},

@@ -33,10 +33,10 @@ std::string warning_of(std::vector<std::string> differences)
 		       : list + "make them equal, or give separate sites different values of server.zone";
 }
 
-std::optional<MemberReport> stored_report(const state::Store &store, const std::string &node_id)
+std::string stored_report(const state::Store &store, const std::string &node_id)
 {
 	const auto record = store.get(text(records::key::member_reports, node_id)).value_or(std::nullopt);
-	return record ? MemberReport::of(record->value) : std::nullopt;
+	return record ? record->value : "";
 }
 
 } // namespace
@@ -116,11 +116,11 @@ void Members::follow_raft(const std::string &own, View &view)
 	state::Store &store = cluster_.store();
 	const api::ClusterState state = cluster_.cluster()->state().value_or(api::ClusterState());
 	for (const api::ClusterNode &node : state.nodes) {
-		const auto report = stored_report(store, node.node_id);
-		if (report)
+		const std::string stored = stored_report(store, node.node_id);
+		if (const auto report = MemberReport::of(stored))
 			view.reports.emplace(node.node_id, *report);
 		if (node.is_self && node.status == "active" && !state.raft_view.leader.empty() &&
-		    (!report || report->json() != own))
+		    stored != own)
 			store.write({{state::put(text(records::key::member_reports, node.node_id), own)},
 				     "neuwerkd"},
 				    [](const auto &) {}); // The next refresh repeats a failed write.
@@ -212,9 +212,8 @@ void Members::describe(boost::json::object &info) const
 		info["warnings"].as_array().emplace_back(view_.warning);
 }
 
-std::vector<api::RemovedNode> Members::removed_nodes() const
+std::vector<api::RemovedNode> Members::removed_nodes(const state::Store &store) const
 {
-	const state::Store &store = cluster_.store();
 	std::vector<api::RemovedNode> removed;
 	for (const state::Record &record :
 	     store.list(records::key::forgotten_members).value_or(std::vector<state::Record>()))
@@ -222,7 +221,7 @@ std::vector<api::RemovedNode> Members::removed_nodes() const
 	if (!cluster_.cluster())
 		return removed;
 	for (const std::string &node_id : cluster_.cluster()->state().value_or(api::ClusterState()).removed) {
-		const auto report = stored_report(store, node_id);
+		const auto report = MemberReport::of(stored_report(store, node_id));
 		const auto record = store.get(text(records::key::nodes, node_id)).value_or(std::nullopt);
 		if (record && (!report || report->is_gateway))
 			removed.push_back({report ? report->name : node_id, record->changed_ms});
@@ -233,7 +232,7 @@ std::vector<api::RemovedNode> Members::removed_nodes() const
 void Members::add_routes(std::vector<api::Route> &, api::Services &services)
 {
 	services.describe_members = std::bind_front(&Members::describe, this);
-	services.removed_nodes = std::bind_front(&Members::removed_nodes, this);
+	services.removed_nodes = std::bind_front(&Members::removed_nodes, this, std::cref(services.store));
 }
 
 void Members::add_checks(Checks &checks) const

@@ -15,6 +15,10 @@ namespace neuwerk::api {
 struct RemovedNode;
 }
 
+namespace neuwerk::state {
+class Store;
+}
+
 namespace neuwerk::daemon {
 
 class ClusterNode;
@@ -53,7 +57,7 @@ private:
 	void follow_fabrics(const std::string &own, View &view);
 	[[nodiscard]] DirectMessages::Response on_report(fabric::NodeId from, const std::string &json);
 	void describe(boost::json::object &info) const;
-	[[nodiscard]] std::vector<api::RemovedNode> removed_nodes() const;
+	[[nodiscard]] std::vector<api::RemovedNode> removed_nodes(const state::Store &store) const;
 
 	Context &context_;
 	PolicyComponent &policy_;
