@@ -5,7 +5,7 @@ from pathlib import Path
 from unittest import mock
 
 from lab.active_gateways import ActiveGateways, policy
-from lab.appliance import BINARIES, main, measured
+from lab.appliance import main, measured
 from steady_load import DOWNLOADS, SteadyLoad
 
 PREVIOUS = os.environ.get("NW_PREVIOUS_BIN_DIR", "")
@@ -17,7 +17,6 @@ class Upgrade(unittest.TestCase):
     def roll(self, site):
         with SteadyLoad(site, DOWNLOAD_COUNT, LOOKUPS_PER_SECOND) as load:
             for node in site.nodes:
-                node.binaries = BINARIES
                 node.upgrade()
                 node.await_forwarding()
                 site.await_routes(site.nodes)
@@ -29,6 +28,7 @@ class Upgrade(unittest.TestCase):
         with mock.patch("lab.appliance.BINARIES", Path(PREVIOUS).resolve()):
             site = self.enterContext(ActiveGateways("upgrade"))
             site.start(policy("reject", DOWNLOADS))
+        self.assertTrue(Path(f"/proc/{site.nodes[0].daemon.pid}/exe").resolve().parent.samefile(PREVIOUS))
         self.roll(site)
         self.assertEqual(self.roll(site), ({}, {}), site.logs())
 

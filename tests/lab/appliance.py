@@ -120,7 +120,6 @@ class Process:
 
 class Appliance:
     falls_back = False  # A test sets it if its ports ask for native mode and cannot have it.
-    binaries = BINARIES
     _expected_mode = None
 
     def __init__(self, name, form="two-arm", policy=None, start=True, **dataplane):
@@ -194,7 +193,7 @@ class Appliance:
     def launch(self):
         """Starts neuwerkd, without waiting for it."""
         self._expected_mode = "generic" if self.falls_back else requested_mode(self._ports())
-        self.daemon = self._start_process([self.binaries / "neuwerkd", "--config", self.write_config()])
+        self.daemon = self._start_process([BINARIES / "neuwerkd", "--config", self.write_config()])
 
     def _start_process(self, words):
         return Process(self.gate, words, self.log_file)
