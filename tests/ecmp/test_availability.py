@@ -40,6 +40,9 @@ def keep_cores_busy(node: Gateway) -> None:
 def drain(node: Gateway) -> None:
     node.ctl("drain")
     await_withdrawal(node)
+
+
+def end_drain(node: Gateway) -> None:
     node.ctl("drain", "--undo")
 
 
@@ -83,8 +86,8 @@ def kill(process: str, node: Gateway) -> None:
 
 
 PLANNED = {"restart": Gateway.restart, "upgrade": Gateway.upgrade, "reload": lambda node: os.kill(node.daemon.pid, signal.SIGHUP),
-           "short_pauses": partial(pause, 0.3, 5), "long_pause": partial(pause, 2, 1), "busy_cores": keep_cores_busy}
-WITHDRAWING = {"drain": drain, **{f"lost_{side}_link": partial(lose_link, side) for side in ("inside", "outside")},
+           "short_pauses": partial(pause, 0.3, 5), "long_pause": partial(pause, 2, 1), "busy_cores": keep_cores_busy, "drain_end": end_drain}
+WITHDRAWING = {"drain": lambda node: (drain(node), end_drain(node)), **{f"lost_{side}_link": partial(lose_link, side) for side in ("inside", "outside")},
                **{f"{process}_{how.__name__}": partial(how, process) for how in (kill, hang) for process in ("daemon", "poller", "bird", "announcer")},
                "new_disk": replace_disk}
 
@@ -111,6 +114,8 @@ class Availability(unittest.TestCase):
     def check(self, node_count: int, event: str) -> None:
         site = self.site_with(node_count)
         node = site.nodes[-1]
+        if event == "drain_end" and node_count > 1:
+            drain(node)
         with SteadyLoad(site, DOWNLOAD_COUNT, LOOKUPS_PER_SECOND) as load:
             time.sleep(SETTLING_S)
             (PLANNED | WITHDRAWING)[event](node)
@@ -128,7 +133,7 @@ class Availability(unittest.TestCase):
 
 
 ALL = [(count, event) for count in (1, 2, 3) for event in (PLANNED if count == 1 else PLANNED | WITHDRAWING)]
-for case in ALL if IS_SOAK else [(2, "restart"), (2, "long_pause"), (2, "drain")]:
+for case in ALL if IS_SOAK else [(2, "restart"), (2, "long_pause"), (2, "drain_end")]:
     setattr(Availability, "test_{}_{}".format(*case), lambda self, case=case: self.check(*case))
 
 if __name__ == "__main__":

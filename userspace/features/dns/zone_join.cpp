@@ -77,6 +77,8 @@ void ZoneGateways::join(const std::stop_token &stop)
 		const std::lock_guard lock(mutex_);
 		stop_collecting();
 	}
+	if (sources.empty() && has_gateways_)
+		log::warning("dns: no member of the zone shares its grants with this node yet");
 	sources.resize(
 		!context_.config.dataplane.ports.empty() ? std::min(sources.size(), fetch_attempt_count) : 0);
 	const auto fetch = [&](fabric::NodeId source) {
@@ -97,8 +99,9 @@ std::vector<fabric::NodeId> ZoneGateways::greet_all(const Link &link, const std:
 {
 	std::set<fabric::NodeId> greeted;
 	std::vector<fabric::NodeId> sources;
+	const bool had_members = collects_until_.load() != Instant(); // They may only be busy.
 	const Instant until = context_.clock.now() + greeting_timeout,
-		      alone_until = context_.clock.now() + alone_timeout;
+		      alone_until = had_members ? until : context_.clock.now() + alone_timeout;
 	for (; !stop.stop_requested() && context_.clock.now() < until;
 	     std::this_thread::sleep_for(greeting_pause)) {
 		const Link::View view = link.view();
