@@ -52,9 +52,9 @@ const Wrong wrong[] = {
 	{"version: 1\n---\nversion: 1\n", "the file holds more than one YAML document"},
 	{"version: 1\nx: [\n", "not YAML: line 3, column 1: did not find expected node content at ''"},
 	{one_arm + "speed: 9",
-	 "speed: unknown key; valid keys: version, bootstrap, policy, dataplane, http, metrics, api, "
-	 "storage, admin, paths, cluster, integration, fabrics, clusters, server, features, caches, session, "
-	 "secrets, blocks, dns, runtime, log (line 3)"},
+	 "speed: unknown key; valid keys: version, gateway_defaults, bootstrap, policy, dataplane, http, "
+	 "metrics, api, storage, admin, paths, cluster, integration, fabrics, clusters, server, features, "
+	 "caches, session, secrets, blocks, dns, runtime, log (line 3)"},
 	{one_arm + "log: {level: info}\nlog: {level: info}", "log: duplicate key (line 4)"},
 	{one_arm + "log: {levle: info}", "log.levle: unknown key; valid keys: level (line 3)"},
 	{one_arm + "log: info", "log: must be a mapping of keys (line 3)"},
