@@ -39,6 +39,8 @@ mount --rbind /dev dev
 rm -rf etc/neuwerk var/lib/neuwerk var/log/neuwerkd.log
 mkdir -p ".$3" machines run/netns etc/network/interfaces.d
 mount -t overlay tree -o "lowerdir=$3,upperdir=$1/tree,workdir=$1/tree-work" ".$3"
+mkdir -p ".$5/bin" # An overlay lacks the mounts below its folder, such as build/ in a Debian root.
+mount --bind -o ro "$5/bin" ".$5/bin"
 mount --rbind "$6" machines
 cp "$4"/* usr/local/bin/
 [ -z "$2" ] || cp -a "$2/." .
