@@ -1,7 +1,7 @@
 // Implements outbound HTTP requests and URL parsing with libcurl.
 #include "api/handling/outbound.h"
 
-#include "api/handling/outbound_options.h"
+#include "api/handling/aws_signature.h"
 #include "api/handling/written_uuid.h"
 #include "base/address.h"
 #include "base/text.h"
@@ -148,22 +148,8 @@ void set_options(CURL *handle, const OutboundRequest &request, const OutboundOpt
 	}
 	if (options.bypasses_proxy)
 		curl_easy_setopt(handle, CURLOPT_PROXY, "");
-	if (const auto &signing = options.signing) {
-		curl_easy_setopt(handle, CURLOPT_AWS_SIGV4,
-				 text("aws:amz:", signing->region, ':', signing->service).c_str());
-		curl_easy_setopt(handle, CURLOPT_USERNAME, signing->access_key_id.c_str());
-		curl_easy_setopt(handle, CURLOPT_PASSWORD, signing->secret_key.c_str());
-	}
-}
-
-// "a/../b" is a valid key in S3. libcurl 8.14 refuses CURLOPT_PATH_AS_IS with a signature, but it leaves the
-// path of a parsed URL alone.
-std::unique_ptr<CURLU, Cleanup> keep_path(CURL *handle, const std::string &written)
-{
-	std::unique_ptr<CURLU, Cleanup> url(curl_url());
-	if (curl_url_set(url.get(), CURLUPART_URL, written.c_str(), CURLU_PATH_AS_IS) == CURLUE_OK)
-		curl_easy_setopt(handle, CURLOPT_CURLU, url.get());
-	return url;
+	if (options.signing)
+		curl_easy_setopt(handle, CURLOPT_PATH_AS_IS, 1L); // "a/../b" is a valid key in S3.
 }
 
 bool has_delimited_body(CURL *handle)
@@ -242,7 +228,9 @@ Result<OutboundResponse> fetch_with(const OutboundRequest &request, const Outbou
 	curl_easy_setopt(handle.get(), CURLOPT_NOPROXY, "localhost,127.0.0.1,::1");
 	curl_easy_setopt(handle.get(), CURLOPT_USERAGENT, "neuwerk");
 	std::unique_ptr<curl_slist, Cleanup> headers;
-	for (const std::string &header : request.headers)
+	for (const std::string &header :
+	     options.signing ? signed_headers(request, *options.signing, std::time(nullptr))
+			     : request.headers)
 		headers.reset(curl_slist_append(headers.release(), header.c_str()));
 	curl_easy_setopt(handle.get(), CURLOPT_HTTPHEADER, headers.get());
 	if (!request.form.empty())
@@ -252,7 +240,6 @@ Result<OutboundResponse> fetch_with(const OutboundRequest &request, const Outbou
 	Download download{request, handle.get()};
 	set_transfer_options(handle.get(), download);
 	set_options(handle.get(), request, options);
-	const auto signed_url = options.signing ? keep_path(handle.get(), request.url) : nullptr;
 	curl_easy_setopt(handle.get(), CURLOPT_ERRORBUFFER, reason);
 	const CURLcode code = curl_easy_perform(handle.get());
 	if (code == CURLE_OK && options.needs_length && status_of(handle.get()) == 200 &&

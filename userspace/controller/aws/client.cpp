@@ -1,4 +1,4 @@
-// Caches the region and the credentials, and lets libcurl sign each request.
+// Caches the region and the credentials, and adds them to each request.
 #include "controller/aws/client.h"
 
 #include "base/text.h"
