@@ -27,7 +27,7 @@ bool write_to(std::FILE *file, std::string_view text)
 }
 
 // The neuwerkd beside this program, or in the sbin beside its bin; empty: there is none.
-std::string neighbour()
+std::string find_neighbour()
 {
 	if (const auto directory = neuwerk::own_directory(); !directory.empty())
 		for (const char *beside : {"neuwerkd", "../sbin/neuwerkd"})
@@ -36,10 +36,13 @@ std::string neighbour()
 	return {};
 }
 
+// After `run` has left its mount namespace, /proc/self/exe may lack the mount point.
+const std::string neighbour = find_neighbour();
+
 // Also where it is packaged for a service: PATH of a user often lacks sbin.
 bool has_neuwerkd()
 {
-	if (!neighbour().empty())
+	if (!neighbour.empty())
 		return true;
 	const char *path = std::getenv("PATH");
 	std::istringstream directories(neuwerk::text(path ? path : "", ":/usr/sbin:/usr/local/sbin"));
@@ -59,8 +62,8 @@ neuwerk::Result<> become_neuwerkd(const std::vector<std::string> &words)
 	for (std::string &word : copies)
 		arguments.push_back(word.data());
 	arguments.push_back(nullptr);
-	if (const std::string beside = neighbour(); !beside.empty())
-		execv(beside.c_str(), arguments.data());
+	if (!neighbour.empty())
+		execv(neighbour.c_str(), arguments.data());
 	execvp(name.c_str(), arguments.data());
 	neuwerk::Error error = neuwerk::system_error("run", name, errno);
 	error.what += ": searched the directory of neuwerkctl and PATH";
