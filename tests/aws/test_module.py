@@ -82,7 +82,8 @@ class Forms(ModuleTest):
         self.assertEqual(done.returncode, 0, done.stderr)
         gateway.launch()
         gateway.spawn("keepalived", "--dont-fork", "--log-console", "--no-syslog", "--vrrp", "--use-file", keepalived,
-                      "--pid", gateway.directory / "keepalived.pid", "--vrrp_pid", gateway.directory / "vrrp.pid")
+                      "--pid", gateway.directory / "keepalived.pid", "--vrrp_pid", gateway.directory / "vrrp.pid",
+                      "--bfd_pid", gateway.directory / "bfd.pid", "--checkers_pid", gateway.directory / "checkers.pid")
 
     def await_routes(self, instance: Instance) -> None:
         with instance.gateway._log_on_failure():

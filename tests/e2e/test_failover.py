@@ -77,7 +77,8 @@ class Failover(unittest.TestCase):
         (folder / "keepalived.conf").write_text(config)
         self.keepalived[appliance] = Daemon(
             self, appliance.gate, folder / "keepalived.log", "keepalived", "--dont-fork", "--log-console", "--no-syslog", "--vrrp",
-            "--use-file", folder / "keepalived.conf", "--pid", folder / "keepalived.pid", "--vrrp_pid", folder / "vrrp.pid")
+            "--use-file", folder / "keepalived.conf", "--pid", folder / "keepalived.pid", "--vrrp_pid", folder / "vrrp.pid",
+            "--bfd_pid", folder / "bfd.pid", "--checkers_pid", folder / "checkers.pid")
 
     def expect_master(self, master: Appliance) -> None:
         """Only `master` has the virtual addresses, and it serves the client."""

@@ -63,7 +63,8 @@ class CloudPair(contextlib.ExitStack):
         assert done.returncode == 0 and "warning" not in done.stdout, done.stdout + done.stderr
         node.launch()
         node.spawn("keepalived", "--dont-fork", "--log-console", "--no-syslog", "--vrrp", "--use-file", file,
-                   "--pid", node.directory / "keepalived.pid", "--vrrp_pid", node.directory / "vrrp.pid")
+                   "--pid", node.directory / "keepalived.pid", "--vrrp_pid", node.directory / "vrrp.pid",
+                   "--bfd_pid", node.directory / "bfd.pid", "--checkers_pid", node.directory / "checkers.pid")
 
     def routed_to(self) -> list[int]:
         return [self.addresses.index(address) + 1 for address in self.vpc.routes.get("0.0.0.0/0", [])]

@@ -48,7 +48,8 @@ class Gateway(Appliance):
         run = self.directory / "run"
         run.mkdir(exist_ok=True)
         self.keepalived = Process(self.gate, ["keepalived", "--dont-fork", "--log-console", "--no-syslog", "--vrrp", "--use-file",
-                                              self.keepalived_config, "--pid", run / "keepalived.pid", "--vrrp_pid", run / "vrrp.pid"], self.log_file)
+                                              self.keepalived_config, "--pid", run / "keepalived.pid", "--vrrp_pid", run / "vrrp.pid",
+                                              "--bfd_pid", run / "bfd.pid", "--checkers_pid", run / "checkers.pid"], self.log_file)
 
     def virtual_addresses(self) -> set[str]:
         return {address for side in VIRTUAL for address in addresses_of(self.gate, side) & set(VIRTUAL[side])}

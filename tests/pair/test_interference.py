@@ -67,7 +67,8 @@ class Interference(unittest.TestCase):
         folder = self.first.directory
         (folder / "stranger.conf").write_text(STRANGER.format(PUBLIC))
         stranger = Process(self.pair.internet, ["keepalived", "--dont-fork", "--log-console", "--no-syslog", "--vrrp", "--use-file", folder / "stranger.conf",
-                                                "--pid", folder / "stranger.pid", "--vrrp_pid", folder / "stranger-vrrp.pid"], folder / "stranger.log")
+                                                "--pid", folder / "stranger.pid", "--vrrp_pid", folder / "stranger-vrrp.pid",
+                                                "--bfd_pid", folder / "stranger-bfd.pid", "--checkers_pid", folder / "stranger-checkers.pid"], folder / "stranger.log")
         self.addCleanup(stranger.stop)
         for node in self.pair.nodes:
             eventually(lambda node=node: "the machine 203.0.113.10 uses the pair's VRRP router id" in node.ctl_run("status").stdout, "a warning", TIMEOUT_S)
