@@ -16,7 +16,7 @@ namespace neuwerk::daemon {
 namespace {
 
 constexpr Duration member_period = std::chrono::seconds(1);
-constexpr Duration collection_timeout = std::chrono::seconds(3); // Clients repeat a query after 5 s.
+constexpr Duration collection_timeout = std::chrono::seconds(8); // Most clients give up after 10 s.
 
 } // namespace
 
@@ -67,7 +67,7 @@ Instant ZoneGateways::renew_lease()
 {
 	if (!lease_ || is_pair_)
 		return Instant::max();
-	if (!has_gateways_) {
+	if (!has_gateways_ && !(is_joining() && lease_->is_limited())) {
 		lease_->release();
 		return Instant::max();
 	}
