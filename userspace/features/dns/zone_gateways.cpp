@@ -17,6 +17,7 @@ namespace {
 
 constexpr Duration member_period = std::chrono::seconds(1);
 constexpr Duration collection_timeout = std::chrono::seconds(8); // Most clients give up after 10 s.
+constexpr Duration start_timeout = std::chrono::minutes(2);      // from restore() to start()
 
 } // namespace
 
@@ -51,7 +52,7 @@ void ZoneGateways::restore(const names::Grants &grants)
 		lease.release();
 	if (!lease.is_limited())
 		return;
-	collects_until_ = context_.clock.now() + collection_timeout;
+	collects_until_ = context_.clock.now() + start_timeout;
 	delivery_.set_collecting(true, context_.clock.now());
 	note_change();
 }
@@ -83,6 +84,8 @@ void ZoneGateways::start(names::Grants &grants)
 	if (config_.fabric.empty())
 		return;
 	started_at_ = context_.clock.now();
+	if (collects_until_.load() != Instant()) // Loading the kernel program may have taken seconds.
+		collects_until_ = started_at_.load() + collection_timeout;
 	grants_ = &grants;
 	timer_thread_ = std::jthread([this](const std::stop_token &stop) { run(stop); });
 	join_thread_ = std::jthread([this](const std::stop_token &stop) { join(stop); });
