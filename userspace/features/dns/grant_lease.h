@@ -1,7 +1,7 @@
 // Tells the poller for how long this node surely has the grants of the other gateways. After that time the
 // poller drops instead of rejecting, so a client repeats a first packet whose grant is only late.
 //
-// The lease ends by itself while neuwerkd is stopped or stands still, before any member stops waiting for it.
+// The lease ends by itself while neuwerkd is stopped or paused, before any member stops waiting for it.
 #pragma once
 
 #include "base/clock.h"

@@ -97,9 +97,10 @@ MemberReport Members::own_report() const
 void Members::refresh()
 {
 	const MemberReport own = own_report();
+	const std::string json = own.json();
 	View view;
-	follow_raft(own.json(), view);
-	follow_fabrics(own.json(), view);
+	follow_raft(json, view);
+	follow_fabrics(json, view);
 	std::vector<std::string> differences;
 	for (const std::string &node_id : view.present)
 		if (const auto found = view.reports.find(node_id); found != view.reports.end())
