@@ -50,7 +50,7 @@ class RealClients(WorkstationTest):
         super().setUp()
         self.etc = self.own_etc()
         self.start_server(self.internet, 22, "unshare", "-m", "sh", "-ec",
-                          f"cd {self.folder}; mount -n --bind home /root; exec dropbear -Fs -r host-key -P /dev/null")
+                          f"cd {self.folder}; mount -n --bind home /root; exec dropbear -Fs -r host-key -P dropbear.pid")
 
     def install(self, terminal, suffix=DOMAIN):
         output = terminal.ask(f"./install.sh '{suffix}'")

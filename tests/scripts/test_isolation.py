@@ -26,6 +26,11 @@ class Isolation(unittest.TestCase):
         child.kill()
         self.assertEqual(child.communicate(timeout=60)[0], "")
 
+    def test_a_test_cannot_delete_the_null_device(self):
+        script = f"mount -t tmpfs nw-test /dev; mknod /dev/null c 1 3; {ISOLATED} rm /dev/null || stat -c %F /dev/null"
+        done = subprocess.run(["unshare", "--mount", "sh", "-ec", script], capture_output=True, text=True)
+        self.assertEqual(done.stdout, "character special file\n", done.stderr)
+
     def test_the_exit_code_is_that_of_the_test(self):
         self.assertEqual(subprocess.run([ISOLATED, "sh", "-c", "exit 3"], capture_output=True).returncode, 3)
 
