@@ -110,7 +110,7 @@ class OneGateway(unittest.TestCase):
             ip(host, f"address add {address}/32 dev eth0")
         self.addCleanup(DnsServer(self.internet, "198.51.100.53").close)
         self.addCleanup(DnsServer(inside, "10.0.0.53", "10.0.0.80").close)
-        configure(self.machine, example(ROOT / "docs/policy/dns.md", "Internal domains"))
+        configure(self.machine, example(ROOT / "docs/policy/dns-proxy.md", "Internal domains"))
         run(self.machine, "systemctl restart neuwerkd")
         apply(self.machine, PRESETS.replace("mirror.example.com", "'*.corp.example'"))
         self.assertEqual(run(self.client, "dig +short wiki.corp.example pypi.org").split(), ["10.0.0.80", FAR])

@@ -1,4 +1,4 @@
-"""Tests the examples of docs/cluster/fabric.md, and the generated settings of a new member."""
+"""Tests the examples of docs/cluster/fabric-sessions.md, and the generated settings of a new member."""
 import json
 import re
 import secrets
@@ -21,7 +21,7 @@ from lab.fabric_daemons import (
 )
 from lab.fabric_members import address_of
 
-SECTION = (ROOT / "docs/cluster/fabric.md").read_text().partition("\n## Keep state within a region\n")[2].partition("\n## ")[0]
+SECTION = (ROOT / "docs/cluster/fabric-sessions.md").read_text().partition("\n## Keep state within a region\n")[2].partition("\n## ")[0]
 CACHES, SESSIONS = re.findall(r"```text\n(.*?)```", SECTION, re.DOTALL)
 
 
