@@ -141,7 +141,7 @@ ConfigKeys option_keys(FabricDraft &draft)
 		{"fabrics[].strict_transport", setting::flag(out.is_strict), "The node connects only over the transports (TCP, WebSocket) on which it also listens.", {.aliases = {"server.cluster.strict_transport"}}},
 		{"fabrics[].same_release", setting::flag(out.requires_same_release), "Rejects members with a different major or minor version.", {.aliases = {"server.cluster.same_release"}}},
 		{"fabrics[].required", setting::flag(out.is_required), "`/ready` fails while the node is not a member or none of its peers answers.", {.aliases = {"server.cluster.required"}}},
-		{"fabrics[].event_acl", setting::string("signers").list(FabricConfig::signer_limit_count).parsed_by(std::bind_front(add_signer, std::ref(out))).shows(yaml_scalars(signers)), "The [trusted signers](../cluster/fabric.md#who-is-trusted) besides this node's own. The value `members` trusts every node that has the shared key. A list without it turns [trust in the key](../cluster/fabric.md#trust-in-the-shared-key) off.", {.aliases = {"server.cluster.event_acl"}, .is_hidden = !out.has_event_acl}},
+		{"fabrics[].event_acl", setting::string("signers").list(FabricConfig::signer_limit_count).parsed_by(std::bind_front(add_signer, std::ref(out))).shows(yaml_scalars(signers)), "The [trusted signers](../cluster/fabric-trust.md#who-is-trusted) besides this node's own. The value `members` trusts every node that has the shared key. A list without it turns [trust in the key](../cluster/fabric-trust.md#trust-in-the-shared-key) off.", {.aliases = {"server.cluster.event_acl"}, .is_hidden = !out.has_event_acl}},
 	};
 	// clang-format on
 }

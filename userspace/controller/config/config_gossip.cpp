@@ -191,11 +191,11 @@ ConfigKeys gossip_keys(Config &config, ConfigDraft &draft)
 	}, fabric_entry_keys(), {
 		{"features", KeyValue{"", R"({"type": "object", "properties": {"experimental.clusters": {"enum": [true, false, "enabled", "disabled"]}}})"}, ""},
 		{"features.experimental.clusters", KeyValue{"`true`, `false`, `enabled` or `disabled`", R"({"enum": [true, false, "enabled", "disabled"]})"}, "`false` disables all fabrics. Maverics writes `experimental.clusters` as one key, which is accepted too.", {.fallback = "`true`", .status = KeyStatus::earlier}},
-		{"caches", setting::entries(cache_limit_count).shows(yaml_list(caches)), "Named [caches](../cluster/fabric.md#caches)."},
+		{"caches", setting::entries(cache_limit_count).shows(yaml_list(caches)), "Named [caches](../cluster/fabric-sessions.md#caches)."},
 		{"caches[].name", setting::string(std::string(plain_name_rule)), "Unique name of the cache. `local_default` is reserved.", {.fallback = "required"}},
 		{"caches[].type", setting::choice({"local", "cluster"}).shows("local"), "With `cluster`, the members of a fabric share the cache."},
 		{"caches[].cluster.name", setting::string("name"), "The fabric for `type: cluster`."},
-		{"session.store.type", setting::choice({"local", "cluster"}).shows(out.session_fabric.empty() ? "local" : "cluster"), "With `cluster`, the members of a fabric share their [sessions](../cluster/fabric.md#sessions)."},
+		{"session.store.type", setting::choice({"local", "cluster"}).shows(out.session_fabric.empty() ? "local" : "cluster"), "With `cluster`, the members of a fabric share their [sessions](../cluster/fabric-sessions.md#sessions)."},
 		{"session.store.cluster.name", setting::string("name").shows(yaml_or_null(out.session_fabric)), "The fabric for `type: cluster`.", {.is_hidden = out.session_fabric.empty()}},
 		{"secrets.directory", setting::path(out.secrets_directory), "Directory of [secret](../cluster/fabric.md#secrets) files."},
 	}});
