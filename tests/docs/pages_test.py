@@ -61,6 +61,15 @@ class Guides(unittest.TestCase):
         self.assertGreater(len(policies), 20)
         self.assertEqual([file.name for file, text in policies if "dns_order" in text or "dns_binding" in text], [])
 
+    def test_the_readme_shows_a_run_of_the_quick_start(self) -> None:
+        def runs(page: str) -> list[tuple[str, list[str]]]:
+            return [(step.words, step.promised) for step in steps_of(ROOT / page)
+                    if isinstance(step, Command) and step.words.startswith("neuwerkctl run ")]
+
+        [shown] = runs("README.md")
+        self.assertIn(shown, runs("docs/start/command.md"))
+        self.assertIn("denied", shown[1][-1])
+
     def test_a_guide_that_no_test_names_is_reported(self) -> None:
         guides = ["docs/cluster/new.md", "docs/install/aws.md", "docs/operate/logs.md"]
         self.assertEqual(without_test(guides, [ROOT / "tests/docs/test_alone.py"]), ["docs/cluster/new.md"])

@@ -53,6 +53,8 @@ class Alone(unittest.TestCase):
             "README.md": {"elsewhere": {
                 "./scripts/demo": "it builds the programs and makes its own namespaces",
                 "./scripts/test": "it runs this test",
+                "neuwerkctl run --allow example.com -- curl --silent --show-error --head http://example.net/":
+                    "pages_test.py finds it with its output in the quick start, which has its own test",
             }, "before": {"neuwerkctl dns explain --from 10.0.0.2 api.example.com": self.check_readme_policy}},
             "docs/policy/changes.md": {
                 "before": {"Review the findings": self.somebody_uses_the_old_service},
