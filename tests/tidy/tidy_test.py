@@ -153,14 +153,21 @@ class Tidy(unittest.TestCase):
         self.write("docs/page.md", "at most `queue_limit_count = 64` in `userspace/base/base.h`\n")
         self.expect("docs/page.md:1: says `queue_limit_count = 64`, which is not in userspace/base/base.h")
 
-    def test_the_limits_page_follows_the_table_of_constants(self):
-        page, source = "docs/reference/limits.md", "docs/internals/limits.md"
+    def test_each_limit_is_on_one_page_and_has_the_value_of_its_constant(self):
+        page, internal, source = "docs/reference/limits.md", "docs/internals/limits.md", "scripts/data/limits.md"
+        self.write("userspace/base/base.h", HEADER + "constexpr int chain_count = 16;\n")
         self.write(source, "## API\n\n| Body | 2 MiB | `a` |\n\n### Internal\n\n| Queue | 8 | `b` |\n\n"
-                           "## DNS\n\n| Chain | 16 | `c` |\n")
+                           "## DNS\n\n| [Chain](../../docs/internals/limits.md) | 16 | `chain_count = 16` in `userspace/base/base.h` |\n")
         self.write(page, "## API\n\nProse.\n\n| Body | 1 MiB |\n")
+        self.write(internal, "# Bounds\n")
         self.expect(f"{page}: older than {source}")
+        self.expect(f"{internal}: older than {source}")
         self.assertEqual(self.tidy("--fix")[0], 0)
-        self.assertEqual((self.tree / page).read_text(), "## API\n\nProse.\n\n| Body | 2 MiB |\n\n## DNS\n\n| Chain | 16 |\n")
+        self.assertEqual((self.tree / page).read_text(),
+                         "## API\n\nProse.\n\n| Body | 2 MiB |\n\n## DNS\n\n| [Chain](../internals/limits.md) | 16 |\n")
+        self.assertEqual((self.tree / internal).read_text(), "# Bounds\n\n## API\n\n| Queue | 8 | `b` |\n")
+        self.change("userspace/base/base.h", "16", "32")
+        self.expect(f"{source}:11: says `chain_count = 16`, which is not in userspace/base/base.h")
 
     def test_the_command_reference_follows_the_declarations(self):
         page, source = "docs/reference/cli/feed.md", "cli/declarations/feed.toml"
