@@ -57,6 +57,13 @@ class Manual(LiveTest):
         self.assertEqual(self.browser.evaluate(
             "performance.getEntriesByType('resource').filter(({name}) => !name.startsWith(location.origin))"), [])
 
+    def test_search_leaves_out_the_internals_and_the_pages_of_the_project(self) -> None:
+        self.browser.load("/manual")
+        for word, page in (("moto", "internals/platforms.html"), ("NOLINT", "project/CONTRIBUTING.html")):
+            with self.subTest(word):
+                self.assertIn(word, (SITE / page).read_text())
+                self.assertEqual([hit for hit in self.search(word) if re.search("/manual/(internals|project)/", hit)], [])
+
     def test_the_installed_files_search_without_a_server_and_lead_to_a_heading_of_the_same_page(self):
         self.browser.driver.get((SITE / "reference/config.html").as_uri())
         self.search("tcp_closing_secs")

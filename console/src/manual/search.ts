@@ -2,7 +2,7 @@
 const HIT_LIMIT_COUNT = 30;
 const EXCERPT_LENGTH = 220;
 const SEPARATORS = /[^\p{L}\p{N}_]+/u; // A key such as `dns.cache_size` is found by each of its parts.
-const INTERNALS_WEIGHT = 0.3; // Most readers operate Neuwerk and do not change it.
+const UNSEARCHED = /^(internals|project)\//; // A reader on an appliance operates Neuwerk and does not change it.
 
 interface Section {
 	location: string;
@@ -14,7 +14,7 @@ export interface Hit extends Omit<Section, "text"> {
 }
 interface Builder {
 	field(name: string, options?: { boost: number }): void;
-	add(document: Section & { id: number }, options: { boost: number }): void;
+	add(document: Section & { id: number }): void;
 }
 interface Index {
 	search(query: string): { ref: string }[];
@@ -44,10 +44,7 @@ export async function loadSearch(root: URL) {
 		builder.field("title", { boost: 5 });
 		builder.field("text");
 		for (const [id, section] of manualSections.entries())
-			builder.add(
-				{ id, ...section },
-				{ boost: /^(internals|project)\//.test(section.location) ? INTERNALS_WEIGHT : 1 },
-			);
+			if (!UNSEARCHED.test(section.location)) builder.add({ id, ...section });
 	});
 	return (typed: string): Hit[] => {
 		const phrase = typed.trim().toLowerCase();
