@@ -17,7 +17,7 @@ constexpr const char *own_threads = "neuwerkd chooses its thread count automatic
 constexpr const char *no_polling = "Kubernetes sources follow a watch, without polling";
 constexpr const char *no_cloud = "Neuwerk reads its cloud settings from cloud.aws and balancer";
 constexpr const char *no_proxy = "Neuwerk is not an HTTP proxy: it filters packets on dataplane.ports";
-constexpr const char *no_overlay = "Neuwerk terminates no overlay";
+constexpr const char *no_overlay = "no overlay uses this key, and balancer.geneve sets up GENEVE";
 constexpr const char *host_network = "the host's network configuration gives the data ports their addresses";
 constexpr const char *growing_table = "the flow table grows by itself, up to dataplane.flow_lines_max";
 constexpr const char *other_engine = "it tunes the packet engine of the earlier implementation";
@@ -82,7 +82,7 @@ ConfigKeys idle_keys(Config &config, ConfigDraft &draft)
 		{"integration.membership.stale_after_secs", number(0, period_limit_s), no_cloud, ignored},
 		{"dataplane.dns_allowlist_idle_secs", if_present(setting::number(config.grant_idle_alias_s, 2, period_limit_s)), "Sets `dns.grant_idle_secs`.", earlier},
 		{"dataplane.dns_allowlist_gc_interval_secs", if_present(setting::number(config.grant_sweep_alias_s, 1, sweep_limit_s)), "Sets `dns.grant_sweep_secs`.", earlier},
-		{"dataplane.encap_mode", if_present(only_choice("none", {"vxlan", "geneve"}, no_overlay)), "Neuwerk terminates no overlay.", earlier},
+		{"dataplane.encap_mode", if_present(only_choice("none", {"vxlan", "geneve"}, no_overlay)), "It sets up no overlay: use `balancer.geneve`.", earlier},
 		{"dataplane.encap_mtu", any, no_overlay, ignored},
 		{"dataplane.dhcp_timeout_secs", any, host_network, ignored},
 		{"dataplane.dhcp_retry_max", any, host_network, ignored},

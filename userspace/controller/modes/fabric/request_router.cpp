@@ -149,7 +149,7 @@ std::map<std::string, api::Response> RequestRouter::forward_to_all(const std::ve
 auto RequestRouter::destination_named(std::string_view name) const -> Result<std::optional<Destination>>
 {
 	Error error{ErrorKind::invalid_argument,
-		    "X-Neuwerk-Node: this node routes over no fabric: see http.routing"};
+		    "X-Neuwerk-Node: this node routes over no fabric: see api.routing"};
 	const Link *routing = links_.find(fabric_).value_or(nullptr);
 	for (const Link *link : {routing, key_trusted_link()}) {
 		if (!link || error.kind == ErrorKind::conflict)
