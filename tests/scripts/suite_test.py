@@ -159,12 +159,14 @@ class Selection(unittest.TestCase):
         self.assertEqual([each.name for each in stages.selected_by("asan")], ["asan-unit", "asan-live"])
         self.assertEqual(stages.selected_by("asna"), [])
 
-    def test_shards_with_changed_paths_come_first_and_every_shard_gets_its_turn(self):
-        a, b, c, d = listed = [Stage(name, print, 1, (f"{name}/",)) for name in "abcd"]
-        changed = {Path("b/x.cpp"), Path("d/y.cpp"), Path("README.md")}
-        self.assertEqual(rotation.changed_first(listed, changed, 0), [b, d, a, c])
-        self.assertEqual(rotation.changed_first(listed, changed, 1), [b, d, c, a])
-        self.assertEqual([rotation.changed_first(listed, set(), turn)[0] for turn in range(4)], listed)
+    def test_changed_shards_follow_the_overdue_one_and_the_oldest_run_goes_first(self):
+        listed = [Stage(name, print, rotation.OVERDUE_MINUTES, (f"{name}/",)) for name in "abcde"]
+
+        def order(last_run, turn):
+            changed = {Path("b/x.cpp"), Path("d/y.cpp"), Path("README.md")}
+            return "".join(shard.name for shard in rotation.ci_order(listed, changed, last_run, turn))
+        self.assertEqual(order({"a": 3, "b": 5, "c": 1, "d": 4, "e": 2}, 0), "cdbea")
+        self.assertEqual([order({}, turn) for turn in range(3)], ["abdce", "bdcea", "cdbea"])
 
     def test_every_path_of_a_shard_exists(self):
         for shard in shards.SHARDS:

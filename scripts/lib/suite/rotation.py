@@ -25,22 +25,16 @@ def start_minutes(shards: Sequence[Stage]) -> list[int]:
     return list(itertools.accumulate((shard.minutes for shard in shards[:-1]), initial=0))
 
 
-def overdue(shards: Sequence[Stage], last_run: Mapping[str, float], turn: int) -> list[Stage]:
-    """Returns the shards that ran least recently. Among those that never ran, each turn starts OVERDUE_MINUTES further on."""
+def oldest_first(shards: Sequence[Stage], last_run: Mapping[str, float], turn: int) -> list[Stage]:
+    """Among the shards that never ran, each turn starts OVERDUE_MINUTES further on."""
     offset = turn * OVERDUE_MINUTES % sum(shard.minutes for shard in shards)
     first = sum(start < offset for start in start_minutes(shards))
-    by_age = sorted([*shards[first:], *shards[:first]], key=lambda shard: last_run.get(shard.name, 0))
-    return by_age[:sum(start < OVERDUE_MINUTES for start in start_minutes(by_age))]
-
-
-def changed_first(shards: Sequence[Stage], changed: Collection[Path], turn: int) -> list[Stage]:
-    """The shards whose paths changed come first, in their order. The others start at another one in every turn."""
-    touched = [shard for shard in shards if any(str(path).startswith(tuple(shard.paths)) for path in changed)]
-    others = [shard for shard in shards if shard not in touched]
-    first = turn % len(others) if others else 0
-    return touched + others[first:] + others[:first]
+    return sorted([*shards[first:], *shards[:first]], key=lambda shard: last_run.get(shard.name, 0))
 
 
 def ci_order(shards: Sequence[Stage], changed: Collection[Path], last_run: Mapping[str, float], turn: int) -> list[Stage]:
-    first = overdue(shards, last_run, turn)
-    return first + changed_first([shard for shard in shards if shard not in first], changed, turn)
+    """The overdue shards come first, then those whose paths changed, then the others. Each part begins with its oldest run."""
+    by_age = oldest_first(shards, last_run, turn)
+    overdue_count = sum(start < OVERDUE_MINUTES for start in start_minutes(by_age))
+    return by_age[:overdue_count] + sorted(
+        by_age[overdue_count:], key=lambda shard: not any(str(path).startswith(tuple(shard.paths)) for path in changed))
