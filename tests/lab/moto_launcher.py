@@ -70,7 +70,8 @@ def debian_image(number: int, release: int, name: str, architecture: str) -> dic
 
 
 os.environ["MOTO_AMIS_PATH"] = ""  # moto then offers only the images below.
-amis.AMIS[:] = [debian_image(1, 12, "amd64", "x86_64"), debian_image(2, 12, "arm64", "arm64"), debian_image(3, 13, "arm64", "arm64")]
+amis.AMIS[:] = [debian_image(1, 12, "amd64", "x86_64"), debian_image(2, 12, "arm64", "arm64"), debian_image(3, 13, "arm64", "arm64"),
+                debian_image(4, 13, "amd64", "x86_64")]
 elastic_ip_addresses.random_ip = lambda: next_address("203.0.113.0/24")
 elastic_network_interfaces.random_private_ip = next_address
 settings.INITIAL_NO_AUTH_ACTION_COUNT = 0
