@@ -50,7 +50,8 @@ void ZoneGateways::restore(const names::Grants &grants)
 	if (config_.fabric.empty() || context_.config.dns_upstreams.empty() || is_pair_ ||
 	    config_.proxy.grant_wait_ms == 0)
 		lease.release();
-	if (!lease.is_limited())
+	had_members_ = lease.is_limited();
+	if (!had_members_)
 		return;
 	collects_until_ = context_.clock.now() + start_timeout;
 	delivery_.set_collecting(true, context_.clock.now());
@@ -84,7 +85,7 @@ void ZoneGateways::start(names::Grants &grants)
 	if (config_.fabric.empty())
 		return;
 	started_at_ = context_.clock.now();
-	if (collects_until_.load() != Instant()) // Loading the kernel program may have taken seconds.
+	if (had_members_) // Loading the kernel program may have taken seconds.
 		collects_until_ = started_at_.load() + collection_timeout;
 	grants_ = &grants;
 	timer_thread_ = std::jthread([this](const std::stop_token &stop) { run(stop); });
@@ -185,6 +186,8 @@ void ZoneGateways::send(const std::vector<fabric::NodeId> &members, names::Grant
 
 void ZoneGateways::on_response(fabric::NodeId from, const Response &response)
 {
+	if (response.status() == status_unknown_member)
+		return;
 	names::GrantDelivery::Serial serial = 0;
 	std::from_chars(response.body().data(), response.body().data() + response.body().size(), serial);
 	const std::lock_guard lock(mutex_);
@@ -216,9 +219,13 @@ DirectMessages::Response ZoneGateways::on_grants(const Link &link, fabric::NodeI
 	names::Grants *grants = grants_;
 	if (&link == this->link() && !accepts(link, from))
 		refresh_members(link);
-	if (&link != this->link() || !grants || !accepts(link, from))
+	if (&link != this->link() || !grants || !accepts(link, from)) {
+		const std::lock_guard lock(mutex_);
+		const bool is_unknown = &link == this->link() && grants && !peers_.contains(from);
 		return DirectMessages::response_of(
-			fail(ErrorKind::not_found, "this node does not accept these grants"));
+			fail(is_unknown ? ErrorKind::conflict : ErrorKind::not_found,
+			     "this node does not accept these grants"));
+	}
 	// Only a member that does not wait for this node sends probes.
 	if (const std::lock_guard lock(mutex_); message.grants().serial() != 0 &&
 						message.grants().grants().empty() && lease_ &&

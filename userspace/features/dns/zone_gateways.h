@@ -80,6 +80,7 @@ private:
 	DirectMessages &messages_;
 	const std::uint64_t message_id_;
 	const names::Grants *delivered_grants_ = nullptr; // from restore() on: deliver() may precede start()
+	bool had_members_ = false;                        // before a restart; they may only be busy now
 	std::atomic<names::Grants *> grants_ = nullptr;
 	std::atomic<Instant> started_at_ = Instant(), collects_until_ = Instant();
 	std::atomic<bool> is_forwarding_, is_pair_ = false, has_gateways_ = false, has_joined_ = false;
@@ -97,5 +98,7 @@ private:
 
 // The statuses of a response to grants or to a greeting. An older release answers 400.
 inline constexpr int status_forwarding = 200, status_not_forwarding = 202;
+// The member has not learned of this node yet. That counts as no response.
+inline constexpr int status_unknown_member = 409;
 
 } // namespace neuwerk::daemon

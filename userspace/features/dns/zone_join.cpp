@@ -23,6 +23,7 @@ constexpr Duration greeting_timeout = 5s, greeting_pause = 20ms, response_timeou
 constexpr Duration alone_timeout = 1s; // A seed that is up answers within this time.
 constexpr Duration fetch_timeout = 5s;
 constexpr std::size_t fetch_attempt_count = 2;
+constexpr int status_unreachable = 502;
 
 bool is_accepted(const std::optional<DirectMessages::Response> &response)
 {
@@ -77,7 +78,7 @@ void ZoneGateways::join(const std::stop_token &stop)
 		const std::lock_guard lock(mutex_);
 		stop_collecting();
 	}
-	if (sources.empty() && has_gateways_)
+	if (sources.empty() && (has_gateways_ || had_members_))
 		log::warning("dns: no member of the zone shares its grants with this node yet");
 	sources.resize(
 		!context_.config.dataplane.ports.empty() ? std::min(sources.size(), fetch_attempt_count) : 0);
@@ -99,9 +100,8 @@ std::vector<fabric::NodeId> ZoneGateways::greet_all(const Link &link, const std:
 {
 	std::set<fabric::NodeId> greeted;
 	std::vector<fabric::NodeId> sources;
-	const bool had_members = collects_until_.load() != Instant(); // They may only be busy.
 	const Instant until = context_.clock.now() + greeting_timeout,
-		      alone_until = had_members ? until : context_.clock.now() + alone_timeout;
+		      alone_until = had_members_ ? until : context_.clock.now() + alone_timeout;
 	for (; !stop.stop_requested() && context_.clock.now() < until;
 	     std::this_thread::sleep_for(greeting_pause)) {
 		const Link::View view = link.view();
@@ -111,14 +111,16 @@ std::vector<fabric::NodeId> ZoneGateways::greet_all(const Link &link, const std:
 			    (member.public_key.empty() || member.zone == view.members.front().zone))
 				members.push_back(member.node);
 		if (members.empty() &&
-		    (view.status.up_count != 0 ? !link.is_catching_up()
-					       : !view.is_alone || context_.clock.now() >= alone_until))
+		    (view.status.up_count != 0
+			     ? !link.is_catching_up()
+			     : !(view.is_alone || had_members_) || context_.clock.now() >= alone_until))
 			break;
 		const auto responses = messages_.request(link, members, greeting(false), response_timeout);
 		refresh_members(link);
 		for (std::size_t index = 0; index < members.size(); index++) {
 			const auto &response = responses[index];
-			if (!response)
+			if (!response || response->status() == status_unreachable ||
+			    response->status() == status_unknown_member)
 				continue;
 			greeted.insert(members[index]);
 			on_response(members[index], *response);
@@ -143,7 +145,7 @@ DirectMessages::Response ZoneGateways::on_greeting(const Link &link, fabric::Nod
 	lock.unlock();
 	if (!is_in_zone)
 		return DirectMessages::response_of(
-			fail(ErrorKind::not_found, "this node is in another zone"));
+			fail(ErrorKind::conflict, "this node knows no such member of its zone"));
 	if (const auto sent = message.grant_greeting().wants_all() ? send_all(link, from) : Result<>(); !sent)
 		return DirectMessages::response_of(tl::unexpected(sent.error()));
 	return own_state();

@@ -39,6 +39,12 @@ std::vector<fabric::NodeId> update_alive(std::set<fabric::NodeId> &alive,
 	return lost;
 }
 
+bool expects_others(const Discovery &discovery, const Endpoint &own)
+{
+	return discovery.awaits_seeds() ||
+	       std::ranges::any_of(discovery.seeds(), [&](const auto &seed) { return seed.endpoint != own; });
+}
+
 Result<fabric::NodeKey> start_node_key(Files &files, const std::string &path)
 {
 	static std::mutex turn; // links share the file
@@ -105,12 +111,17 @@ void Link::run(const std::stop_token &stop)
 	std::set<fabric::NodeId> alive;
 	std::string instance_id;
 	Instant unanswered_since = std::chrono::steady_clock::now();
-	const auto is_other = [this](const auto &seed) { return seed.endpoint != place_->endpoint; };
 	for (Instant poll_due{}, old_keys_due{}; !stop.stop_requested();) {
 		const Instant now = std::chrono::steady_clock::now();
 		if (now >= poll_due)
 			poll_due = now + poll(discovery);
 		const auto place = discovery.own_place();
+		// This precedes join(). Otherwise view() would show a node that expects no other member.
+		if (const auto own = place ? std::optional(*place) : place_) {
+			const bool has_seeds = expects_others(discovery, own->endpoint);
+			const std::lock_guard lock(mutex_);
+			has_seeds_ = has_seeds;
+		}
 		if (place && *place != place_) {
 			seeds.clear();
 			const auto joined = join(*place);
@@ -138,7 +149,6 @@ void Link::run(const std::stop_token &stop)
 			notices_.emplace_front(now, unanswered_hint);
 		has_tried_ = true;
 		seeds_ = seeds;
-		has_seeds_ = place_ && (discovery.awaits_seeds() || std::ranges::any_of(seeds, is_other));
 		tried_.notify_all();
 		tried_.wait_for(lock, stop, look_period, [] { return false; });
 	}
