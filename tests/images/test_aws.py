@@ -68,7 +68,9 @@ class UserData(unittest.TestCase):
 
     def boot(self, module: str, index: int, outcome: str = "Neuwerk is ready") -> ImageVm:
         """DHCP names the node as its own resolver. The first download fails, as with an IAM role that is too new."""
-        address = self.tofu.adopt(module)[index]["private_address"]
+        node = self.tofu.adopt(module)[index]
+        address = node["private_address"]
+        self.vpc.associate(node["public_address"], address)  # The node's own traffic, such as NTP, leaves with it.
         self.ec2.table = self.tofu.modules[module]["route_table_ids"][0]  # The clients follow this module's routes.
         # This is the network configuration that cloud-init derives from EC2's metadata.
         card: dict[str, Any] = {"match": {"macaddress": MAC}, "set-name": INTERFACE, "dhcp4": True}
