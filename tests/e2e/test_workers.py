@@ -24,10 +24,11 @@ sender.setsockopt(socket.IPPROTO_UDP, 103, 100)
 for port in itertools.cycle(range(1024, 65536)):
     sender.sendto(bytes(6000), ("198.51.100.201", port))
 """
-# It begins 20,000 flows a second at an even rate.
+# It begins 20,000 flows a second at an even rate. That can use up the share of the flow table that its address has.
 STEADY = """
 import itertools, socket, time
 sender = socket.socket(type=socket.SOCK_DGRAM)
+sender.bind(("10.0.0.77", 0))
 for address, port in itertools.product(range(202, 250), range(1024, 65536)):
     due = time.perf_counter() + 50e-6
     sender.sendto(b"", (f"198.51.100.{address}", port))
@@ -124,6 +125,7 @@ class Workers(LiveTest):
     @contextlib.contextmanager
     def steady_load(self):
         self.addCleanup(self.restart)
+        self.appliance.client.run("ip", "address", "replace", "10.0.0.77/24", "dev", "eth0", check=True)
         with subprocess.Popen(self.appliance.client.command(sys.executable, "-c", STEADY)) as load:
             try:
                 yield

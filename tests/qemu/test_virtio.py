@@ -80,10 +80,12 @@ class StockKernel(unittest.TestCase):
         ports = itertools.cycle(range(20_000, 22_000))
 
         def has_grown() -> bool:
-            for port in itertools.islice(ports, 100):
+            for count, port in enumerate(itertools.islice(ports, 500), 1):  # On a busy machine, one look at the map takes seconds.
                 with self.site.client.socket(socket.SOCK_STREAM, ("", port)) as client:
                     client.setblocking(False)
                     client.connect_ex((FAR, ALLOWED))
+                if count % 100 == 0:  # The round trip keeps the guest's queues from overflowing.
+                    self.assertEqual(ask(connection, "during"), seen)
             config = self.guest.dump("config")[0]["value"]
             return bool(config["flow_line_mask"] == 8191 and not config["flows_move"])
         with self.site.client.connect((FAR, ALLOWED), timeout_s=PATIENCE_S) as connection:
