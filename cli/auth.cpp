@@ -47,7 +47,7 @@ Result<> retire(const Session &session)
 {
 	const std::string kid = session.words.get("KID");
 	const auto answer =
-		session.client().send_json("POST", text(keys_path, '/', escaped(kid), "/retire"), {});
+		session.client().send_json("POST", text(keys_path, '/', percent_encoded(kid), "/retire"), {});
 	if (!answer)
 		return tl::unexpected(answer.error());
 	session.done("retired key: " + kid, Json::object({{"kid", kid}, {"active", false}}));

@@ -9,7 +9,8 @@ namespace {
 
 std::string entry_path(const Words &words)
 {
-	return text("/api/v1/caches/", escaped(words.get("CACHE")), '/', escaped(words.get("KEY")));
+	return text("/api/v1/caches/", percent_encoded(words.get("CACHE")), '/',
+		    percent_encoded(words.get("KEY")));
 }
 
 Result<> put_entry(Session &session)
@@ -17,14 +18,10 @@ Result<> put_entry(Session &session)
 	Query query(entry_path(session.words));
 	if (session.words.has("--for"))
 		query.add("ttl", text(parse_duration_s(session.words.get("--for")).value_or(0)));
-	return read_file(session.world, session.words.get("FILE"))
-		.and_then([&](const std::string &value) {
-			return session.client().send(
-				{"PUT", query.path(), value, "application/octet-stream"});
-		})
-		.map([&](const Answer &) {
-			session.done("written", Json::object({{"written", true}}));
-		});
+	const auto value = NW_TRY(read_file(session.world, session.words.get("FILE")));
+	NW_TRY(session.client().send({"PUT", query.path(), value, "application/octet-stream"}));
+	session.done("written", Json::object({{"written", true}}));
+	return {};
 }
 
 } // namespace

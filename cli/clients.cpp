@@ -9,7 +9,7 @@ namespace {
 
 std::string client_path(const Session &session)
 {
-	return "/api/v1/clients/" + escaped(session.words.get("ADDRESS"));
+	return "/api/v1/clients/" + percent_encoded(session.words.get("ADDRESS"));
 }
 
 Result<> show_with_coverage(const Session &session, const std::string &path, const Session::Render &render)
@@ -34,16 +34,13 @@ Json with_marked_names(const Json &destinations)
 Result<> show_client(Session &session)
 {
 	Query query(client_path(session) + "/summary");
-	const auto client = add_period(session, query).and_then([&] {
-		return session.client().get(client_path(session));
-	});
-	if (!client)
-		return tl::unexpected(client.error());
+	NW_TRY(add_period(session, query));
+	const auto client = NW_TRY(session.client().get(client_path(session)));
 	return show_with_coverage(session, query.path(), [&](Json summary) {
-		summary.set("client", client->json);
+		summary.set("client", client.json);
 		if (!session.is_table())
 			return structured(summary, session.style.format);
-		return text(described(client->json, session.style), '\n',
+		return text(described(client.json, session.style), '\n',
 			    listed(with_marked_names(summary["destinations"]),
 				   {{"DESTINATION", "name"},
 				    {"SERVICE", "service"},

@@ -315,14 +315,14 @@ Result<> check_preflight(const Words &words)
 
 Result<> show_member_config(const Session &session)
 {
-	return session.show("/api/v1/cluster/member-config?address=" + escaped(session.words.get("ADDRESS")),
-			    [&](const Json &answer) {
-				    std::string lines;
-				    for (const Json &line : answer["lines"].items())
-					    lines += line.text() + '\n';
-				    return session.is_table() ? lines
-							      : structured(answer, session.style.format);
-			    });
+	return session.show(
+		"/api/v1/cluster/member-config?address=" + percent_encoded(session.words.get("ADDRESS")),
+		[&](const Json &answer) {
+			std::string lines;
+			for (const Json &line : answer["lines"].items())
+				lines += line.text() + '\n';
+			return session.is_table() ? lines : structured(answer, session.style.format);
+		});
 }
 
 } // namespace

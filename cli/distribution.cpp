@@ -50,10 +50,8 @@ std::string render_nodes(const Json &nodes, const Style &style)
 Result<> watch_nodes(const Session &session)
 {
 	do {
-		const auto answer = session.client().get("/cluster/nodes");
-		if (!answer)
-			return tl::unexpected(answer.error());
-		session.redraw(render_nodes(answer->json, session.style));
+		const auto answer = NW_TRY(session.client().get("/cluster/nodes"));
+		session.redraw(render_nodes(answer.json, session.style));
 	} while (session.world.pause(Session::watch_pause));
 	return {};
 }
@@ -63,7 +61,7 @@ Result<> direct_node(const Session &session, const std::string &state)
 	const std::string node = session.words.get("NODE");
 	const bool holds = !session.words.has("--undo");
 	return session.client()
-		.send({holds ? "PUT" : "DELETE", text("/api/v1/nodes/", escaped(node), '/', state)})
+		.send({holds ? "PUT" : "DELETE", text("/api/v1/nodes/", percent_encoded(node), '/', state)})
 		.map([&](const Answer &answer) {
 			session.warn_of(answer.response);
 			session.done(text(node, holds ? " is " : " is not ", state),
@@ -77,18 +75,13 @@ Result<> forget_nodes(const Session &session)
 	if (session.words.has("NODE")) {
 		ids.emplace_back(session.words.get("NODE"));
 	} else {
-		const auto nodes = session.client().get("/cluster/nodes");
-		if (!nodes)
-			return tl::unexpected(nodes.error());
-		for (const Json &node : nodes->json.items())
+		const auto nodes = NW_TRY(session.client().get("/cluster/nodes"));
+		for (const Json &node : nodes.json.items())
 			if (node["status"].text() == "stale")
 				ids.push_back(node["node_id"]);
 	}
 	for (const Json &id : ids) {
-		if (const auto done =
-			    session.client().send({"DELETE", "/api/v1/nodes/" + escaped(id.text())});
-		    !done)
-			return tl::unexpected(done.error());
+		NW_TRY(session.client().send({"DELETE", "/api/v1/nodes/" + percent_encoded(id.text())}));
 		if (session.is_table())
 			session.print(id.text() + " is forgotten\n");
 	}
@@ -180,18 +173,16 @@ Result<> follow_push(const Session &session, const Answer &written)
 			     written.json);
 		return {};
 	}
-	const auto progress = await_push(session, version);
-	if (!progress)
-		return tl::unexpected(progress.error());
-	session.print(render_missing(*progress, session.style));
-	const Json &nodes = (*progress)["nodes"];
-	if (!(*progress)["rollout"].is_null())
+	const auto progress = NW_TRY(await_push(session, version));
+	session.print(render_missing(progress, session.style));
+	const Json &nodes = progress["nodes"];
+	if (!progress["rollout"].is_null())
 		return fail(ErrorKind::conflict,
 			    text("the roll-out of revision ", version,
-				 " keeps waiting: ", (*progress)["rollout"]["waiting"].text(),
+				 " keeps waiting: ", progress["rollout"]["waiting"].text(),
 				 "; run `neuwerkctl config promote` to continue anyway, or `neuwerkctl "
 				 "config rollback`"));
-	if (nodes["applied"].number() == nodes["total"].number() && (*progress)["incomplete"].is_null())
+	if (nodes["applied"].number() == nodes["total"].number() && progress["incomplete"].is_null())
 		return {};
 	return fail(ErrorKind::conflict,
 		    text("revision ", version, " is committed, but not every data plane has it",
@@ -203,12 +194,9 @@ Result<> follow_push(const Session &session, const Answer &written)
 
 Result<> post_and_follow(const Session &session, const std::string &path)
 {
-	return session.client()
-		.send({.method = "POST",
-		       .path = path,
-		       .headers = answer_at_once,
-		       .patience = policy_patience})
-		.and_then([&](const Answer &written) { return follow_push(session, written); });
+	const auto written = NW_TRY(session.client().send(
+		{.method = "POST", .path = path, .headers = answer_at_once, .patience = policy_patience}));
+	return follow_push(session, written);
 }
 
 Result<std::string> push_path(const Words &words)
@@ -235,14 +223,11 @@ Result<std::string> push_path(const Words &words)
 
 Result<> push_document(const Session &session)
 {
-	return read_document(session).and_then([&](const Document &document) {
-		return settle(session, document, ask_terminal)
-			.and_then([&](const std::string &) {
-				return send_document(session, document, "POST", *push_path(session.words),
-						     answer_at_once);
-			})
-			.and_then([&](const Answer &written) { return follow_push(session, written); });
-	});
+	const auto document = NW_TRY(read_document(session));
+	NW_TRY(settle(session, document, ask_terminal));
+	const auto written =
+		NW_TRY(send_document(session, document, "POST", *push_path(session.words), answer_at_once));
+	return follow_push(session, written);
 }
 
 Result<> push_back(const Session &session)
@@ -254,7 +239,8 @@ Result<> push_back(const Session &session)
 		});
 	const std::string path =
 		Query(config_route + "/rollback").add("revision", session.words.get("REVISION")).path();
-	return confirm_edit(session, ask_terminal).and_then([&] { return post_and_follow(session, path); });
+	NW_TRY(confirm_edit(session, ask_terminal));
+	return post_and_follow(session, path);
 }
 
 Result<> promote_stage(const Session &session)

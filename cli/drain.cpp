@@ -67,10 +67,8 @@ Result<Json> await_drain(const Session &session, Json drain)
 		    std::cmp_greater(session.world.now_s() - start_s, timeout_s) ||
 		    !session.world.pause(drain_poll_pause))
 			break;
-		auto answer = session.client().get(drain_path);
-		if (!answer)
-			return tl::unexpected(answer.error());
-		drain = std::move(answer->json);
+		auto answer = NW_TRY(session.client().get(drain_path));
+		drain = std::move(answer.json);
 	}
 	return drain;
 }
@@ -97,12 +95,10 @@ Result<> run_drain(const Session &session)
 {
 	const Words &words = session.words;
 	const char *method = words.has("--status") ? "GET" : words.has("--undo") ? "DELETE" : "PUT";
-	const auto answer = session.client().send({.method = method, .path = drain_path});
-	if (!answer)
-		return tl::unexpected(answer.error());
-	for (const Json &warning : answer->json["warnings"].items())
+	const auto answer = NW_TRY(session.client().send({.method = method, .path = drain_path}));
+	for (const Json &warning : answer.json["warnings"].items())
 		session.warn(warning.text());
-	const Result<Json> drain = waits_for_flows(words) ? await_drain(session, answer->json) : answer->json;
+	const Result<Json> drain = waits_for_flows(words) ? await_drain(session, answer.json) : answer.json;
 	if (!drain)
 		return tl::unexpected(drain.error());
 	session.print(session.is_table() ? drain_line(*drain) + '\n'

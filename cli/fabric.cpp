@@ -32,13 +32,12 @@ Result<std::string> chosen_fabric(const Session &session)
 {
 	if (session.words.has("--fabric"))
 		return session.words.get("--fabric");
-	return session.client().get(fabrics_path).and_then([](const Answer &answer) -> Result<std::string> {
-		const Json::Array &fabrics = answer.json["fabrics"].items();
-		if (fabrics.size() != 1)
-			return fail(ErrorKind::invalid_argument, text("this node is in ", fabrics.size(),
-								      " fabrics: name one with --fabric"));
-		return fabrics.front()["name"].text();
-	});
+	const auto answer = NW_TRY(session.client().get(fabrics_path));
+	const Json::Array &fabrics = answer.json["fabrics"].items();
+	if (fabrics.size() != 1)
+		return fail(ErrorKind::invalid_argument,
+			    text("this node is in ", fabrics.size(), " fabrics: name one with --fabric"));
+	return fabrics.front()["name"].text();
 }
 
 void tell_warnings(const Session &session, const Json &answer)
@@ -63,11 +62,9 @@ std::string scope_of(const Json &event)
 Result<> change_ring(Session &session, const std::string &verb)
 {
 	const auto key = verb == "add" ? read_secret(session) : session.words.get("ID");
-	const auto fabric = key.and_then([&](const std::string &) { return chosen_fabric(session); });
-	if (!fabric)
-		return tl::unexpected(fabric.error());
+	const auto fabric = NW_TRY(key.and_then([&](const std::string &) { return chosen_fabric(session); }));
 	return session.client()
-		.send_json("POST", text(fabrics_path, '/', escaped(*fabric), "/keys/", verb),
+		.send_json("POST", text(fabrics_path, '/', percent_encoded(fabric), "/keys/", verb),
 			   Json::object({{"key", *key}}))
 		.map([&](const Answer &answer) {
 			tell_warnings(session, answer.json);

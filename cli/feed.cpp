@@ -16,7 +16,7 @@ const std::string feeds_path = "/api/v1/feeds", catalogue_path = "/api/v1/feed-c
 std::string feed_path_of(const Session &session, std::string_view action = {}, std::string_view key = {},
 			 std::string_view value = {})
 {
-	return Query(text(feeds_path, '/', escaped(session.words.get("NAME")), action))
+	return Query(text(feeds_path, '/', percent_encoded(session.words.get("NAME")), action))
 		.add("limit", session.words.get("--limit"))
 		.add(key, value)
 		.path();
@@ -35,21 +35,17 @@ Result<> add_content(const Session &session, Json &body)
 Result<Json::Array> secret_lines(const Session &session, const std::string &option)
 {
 	const std::string path = session.words.get(option);
-	return read_file(session.world, path)
-		.and_then([&](const std::string &bytes) { return decoded(bytes, path); })
-		.map([](const std::string &all) {
-			Json::Array lines;
-			for (std::size_t start = 0; start < all.size();) {
-				const std::size_t end =
-					std::min(all.find_first_of("\r\n", start), all.size());
-				if (const std::string_view line =
-					    trimmed(std::string_view(all).substr(start, end - start));
-				    !line.empty())
-					lines.emplace_back(std::string(line));
-				start = end + 1;
-			}
-			return lines;
-		});
+	const auto bytes = NW_TRY(read_file(session.world, path));
+	const auto all = NW_TRY(decoded(bytes, path));
+	Json::Array lines;
+	for (std::size_t start = 0; start < all.size();) {
+		const std::size_t end = std::min(all.find_first_of("\r\n", start), all.size());
+		if (const std::string_view line = trimmed(std::string_view(all).substr(start, end - start));
+		    !line.empty())
+			lines.emplace_back(std::string(line));
+		start = end + 1;
+	}
+	return lines;
 }
 
 Result<Json> definition_of(const Session &session)
@@ -81,10 +77,8 @@ Result<Json> definition_of(const Session &session)
 		body.set("url", lines->front());
 	}
 	if (words.has("--header-file")) {
-		auto lines = secret_lines(session, "--header-file");
-		if (!lines)
-			return tl::unexpected(lines.error());
-		body.set("headers", std::move(*lines));
+		auto lines = NW_TRY(secret_lines(session, "--header-file"));
+		body.set("headers", std::move(lines));
 	}
 	return add_content(session, body).map([&] { return body; });
 }
@@ -95,20 +89,19 @@ Result<Json> with_catalogue_entry(const Session &session, Json definition)
 	if (!session.words.has("--catalogue"))
 		return definition;
 	const std::string id = session.words.get("--catalogue");
-	return session.client().get(catalogue_path).and_then([&](const Answer &answer) -> Result<Json> {
-		for (const Json &entry : answer.json.items()) {
-			if (entry["id"].text() != id)
-				continue;
-			for (const char *key : {"url", "format", "interval_secs", "threat_severity"})
-				if (definition[key].is_null())
-					definition.set(key, entry[key]);
-			session.warn(text("the list has its own licence: ", entry["licence"].text(), " (",
-					  entry["licence_url"].text(), ')'));
-			return definition;
-		}
-		return fail(ErrorKind::not_found,
-			    text("the catalogue has no list '", id, "': see `neuwerkctl feed catalogue`"));
-	});
+	const auto answer = NW_TRY(session.client().get(catalogue_path));
+	for (const Json &entry : answer.json.items()) {
+		if (entry["id"].text() != id)
+			continue;
+		for (const char *key : {"url", "format", "interval_secs", "threat_severity"})
+			if (definition[key].is_null())
+				definition.set(key, entry[key]);
+		session.warn(text("the list has its own licence: ", entry["licence"].text(), " (",
+				  entry["licence_url"].text(), ')'));
+		return definition;
+	}
+	return fail(ErrorKind::not_found,
+		    text("the catalogue has no list '", id, "': see `neuwerkctl feed catalogue`"));
 }
 
 void print_feed(const Session &session, const Json &feed)
@@ -178,10 +171,9 @@ Result<> check_feed_source(const Words &words)
 Result<> refresh_feed(Session &session)
 {
 	Json body = Json::object({{"force", session.words.has("--force")}});
-	return add_content(session, body).and_then([&] {
-		return report_outcome(
-			session, session.client().send_json("POST", feed_path_of(session, "/refresh"), body));
-	});
+	NW_TRY(add_content(session, body));
+	return report_outcome(session,
+			      session.client().send_json("POST", feed_path_of(session, "/refresh"), body));
 }
 
 Result<> show_feed(Session &session)

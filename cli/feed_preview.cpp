@@ -68,10 +68,8 @@ Result<> preview_feed(Session &session)
 	std::vector<std::string> paths = words.all("--page"), contents;
 	paths.insert(paths.begin(), words.get("FILE"));
 	for (const std::string &path : paths) {
-		auto content = read_file(session.world, path);
-		if (!content)
-			return tl::unexpected(content.error());
-		contents.push_back(std::move(*content));
+		auto content = NW_TRY(read_file(session.world, path));
+		contents.push_back(std::move(content));
 	}
 	feeds::ReadOptions options{.selection = words.all("--select"),
 				   .keeps_reserved = words.has("--keep-reserved"),

@@ -17,8 +17,7 @@ constexpr std::uint64_t searched_default_count = 100;
 Result<> for_each_page(const Session &session, Query query,
 		       const std::function<std::uint64_t(const Answer &)> &take)
 {
-	if (auto added = add_period(session, query); !added)
-		return added;
+	NW_TRY(add_period(session, query));
 	// Each of these options is the parameter of the same name.
 	for (const char *filter :
 	     {"client", "name", "address", "port", "group", "rule", "verdict", "kind", "search"})
@@ -29,13 +28,11 @@ Result<> for_each_page(const Session &session, Query query,
 	std::set<std::string> warnings;
 	std::string cursor;
 	for (bool is_first = true; left > 0 && (is_first || !cursor.empty()); is_first = false) {
-		const auto page = session.client().get(
-			Query(query).add("limit", text(left)).add("cursor", cursor).path());
-		if (!page)
-			return tl::unexpected(page.error());
-		left -= std::min(left, take(*page));
-		cursor = page->json["next"].text() + page->response.header("x-neuwerk-next");
-		for (const auto &list : {page->response.all("x-neuwerk-warning"), node_warnings(page->json)})
+		const auto page = NW_TRY(session.client().get(
+			Query(query).add("limit", text(left)).add("cursor", cursor).path()));
+		left -= std::min(left, take(page));
+		cursor = page.json["next"].text() + page.response.header("x-neuwerk-next");
+		for (const auto &list : {page.response.all("x-neuwerk-warning"), node_warnings(page.json)})
 			for (const std::string &warning : list)
 				if (warnings.insert(warning).second)
 					session.warn(warning);
@@ -120,10 +117,9 @@ Result<> add_period(const Session &session, Query &query)
 	for (const std::string option : {"--since", "--until"}) {
 		if (!session.words.has(option))
 			continue;
-		const auto time_s = parse_bound_s(option, session.words.get(option), session.world.now_s());
-		if (!time_s)
-			return tl::unexpected(time_s.error());
-		query.add(option.substr(2), text(std::max<std::int64_t>(*time_s, 0)));
+		const auto time_s =
+			NW_TRY(parse_bound_s(option, session.words.get(option), session.world.now_s()));
+		query.add(option.substr(2), text(std::max<std::int64_t>(time_s, 0)));
 	}
 	return {};
 }

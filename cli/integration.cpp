@@ -14,7 +14,7 @@ const std::string integrations_path = "/api/v1/integrations", watches_path = "/a
 
 std::string path_of(const Session &session)
 {
-	return integrations_path + '/' + escaped(session.words.get("NAME"));
+	return integrations_path + '/' + percent_encoded(session.words.get("NAME"));
 }
 
 // The secret and the CA come from files: a command line is seen by every user of the host.

@@ -35,13 +35,11 @@ Result<> refuse_replacing(const Session &session)
 {
 	if (session.words.has("--next") || session.words.has("--replace"))
 		return {};
-	return session.client().get(ca_route).and_then([](const Answer &answer) -> Result<> {
-		if (!answer.json["configured"].truth())
-			return {};
-		return fail(ErrorKind::conflict,
-			    "there is a CA that clients may trust: use --next to rotate it, or "
-			    "--replace to replace it at once");
-	});
+	const auto answer = NW_TRY(session.client().get(ca_route));
+	if (!answer.json["configured"].truth())
+		return {};
+	return fail(ErrorKind::conflict, "there is a CA that clients may trust: use --next to rotate it, or "
+					 "--replace to replace it at once");
 }
 
 std::string slot_route(const Session &session)
@@ -51,14 +49,12 @@ std::string slot_route(const Session &session)
 
 Result<std::string> read_pem(const Session &session, const std::string &path)
 {
-	return read_file(session.world, path).and_then([&](const std::string &bytes) -> Result<std::string> {
-		if (auto pem = decoded(bytes, path); pem && pem->find("-----BEGIN ") != std::string::npos)
-			return pem;
-		return fail(ErrorKind::invalid_argument,
-			    text(path,
-				 " is not PEM: convert DER with `openssl x509 -inform der` or `openssl pkey "
-				 "-inform der`, and PKCS#12 with `openssl pkcs12 -nodes`"));
-	});
+	const auto bytes = NW_TRY(read_file(session.world, path));
+	if (auto pem = decoded(bytes, path); pem && pem->find("-----BEGIN ") != std::string::npos)
+		return pem;
+	return fail(ErrorKind::invalid_argument,
+		    text(path, " is not PEM: convert DER with `openssl x509 -inform der` or `openssl pkey "
+			       "-inform der`, and PKCS#12 with `openssl pkcs12 -nodes`"));
 }
 
 // Removes the first private key from `pem`, and returns it.
@@ -79,10 +75,8 @@ std::string cut_private_key(std::string &pem)
 Result<> import_ca(const Session &session)
 {
 	const std::string path = session.words.get("FILE");
-	auto certificates = read_pem(session, path);
-	if (!certificates)
-		return tl::unexpected(certificates.error());
-	Result<std::string> key = cut_private_key(*certificates);
+	auto certificates = NW_TRY(read_pem(session, path));
+	Result<std::string> key = cut_private_key(certificates);
 	if (session.words.has("--key"))
 		key = read_pem(session, session.words.get("--key"));
 	if (!key)
@@ -90,26 +84,23 @@ Result<> import_ca(const Session &session)
 	if (key->empty())
 		return fail(ErrorKind::invalid_argument,
 			    path + " has no private key: name its file with --key");
-	if (certificates->find("-----BEGIN PKCS7") != std::string::npos)
+	if (certificates.find("-----BEGIN PKCS7") != std::string::npos)
 		return fail(ErrorKind::invalid_argument,
 			    path + " is PKCS#7: convert it with `openssl pkcs7 -print_certs`");
-	if (certificates->find("CERTIFICATE-----") == std::string::npos)
+	if (certificates.find("CERTIFICATE-----") == std::string::npos)
 		return fail(ErrorKind::invalid_argument,
 			    path + " has no certificate: the key goes after --key");
-	return refuse_replacing(session).and_then([&] {
-		// The response has the warnings as headers.
-		return session.send("PUT", slot_route(session),
-				    Json::object({{"ca_cert_pem", *certificates}, {"ca_key_pem", *key}}),
-				    render_slots(session, false));
-	});
+	NW_TRY(refuse_replacing(session));
+	// The response has the warnings as headers.
+	return session.send("PUT", slot_route(session),
+			    Json::object({{"ca_cert_pem", certificates}, {"ca_key_pem", *key}}),
+			    render_slots(session, false));
 }
 
 Result<> generate_ca(const Session &session)
 {
-	return refuse_replacing(session).and_then([&] {
-		return session.send("POST", slot_route(session) + "/generate", Json(),
-				    render_slots(session, true));
-	});
+	NW_TRY(refuse_replacing(session));
+	return session.send("POST", slot_route(session) + "/generate", Json(), render_slots(session, true));
 }
 
 Result<> export_ca(const Session &session)

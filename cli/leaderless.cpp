@@ -36,7 +36,8 @@ Result<> forget_member(const Session &session)
 {
 	const std::string member = session.words.get("MEMBER");
 	return change_cluster(
-		session, {.method = "DELETE", .path = "/api/v1/cluster/records/members/" + escaped(member)},
+		session,
+		{.method = "DELETE", .path = "/api/v1/cluster/records/members/" + percent_encoded(member)},
 		"member " + member + " is forgotten");
 }
 

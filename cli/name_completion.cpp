@@ -142,13 +142,11 @@ bool is_from_appliance(Completes completes)
 
 Result<> print_appliance_names(const Session &session)
 {
-	const auto typed = read_file(session.world, "-");
-	if (!typed)
-		return tl::unexpected(typed.error());
+	const auto typed = NW_TRY(read_file(session.world, "-"));
 	const std::string shell = session.words.get("SHELL");
-	const ShellLine line = split_shell_line(*typed, {.is_fish = shell == "fish",
-							 .word_breaks = session.words.get("--word-breaks"),
-							 .variable = session.world.variable});
+	const ShellLine line = split_shell_line(typed, {.is_fish = shell == "fish",
+							.word_breaks = session.words.get("--word-breaks"),
+							.variable = session.world.variable});
 	const Cursor cursor = cursor_of(line.words);
 	if (!cursor.option || !is_from_appliance(cursor.option->completes))
 		return fail(ErrorKind::not_found,

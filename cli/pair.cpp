@@ -75,10 +75,8 @@ Handler pair_change(const std::string &verb)
 // Forgets the peer, so that it no longer counts as a member.
 Result<> replace_peer(const Session &session)
 {
-	const auto pair = session.client().get("/api/v1/pair");
-	if (!pair)
-		return tl::unexpected(pair.error());
-	const Json &now = pair->json;
+	const auto pair = NW_TRY(session.client().get("/api/v1/pair"));
+	const Json &now = pair.json;
 	if (!now["peer"].is_null())
 		return fail(ErrorKind::conflict,
 			    "the peer is running: run `neuwerkctl pair handover` there, and turn it off");
@@ -87,12 +85,9 @@ Result<> replace_peer(const Session &session)
 	const Json members = records ? records->json["members"] : Json();
 	for (const Json &member : members.items())
 		if (member["endpoint"].text() == now["peer_endpoint"].text())
-			if (const auto forgotten =
-				    session.client().send({.method = "DELETE",
-							   .path = "/api/v1/cluster/records/members/" +
-								   escaped(member["id"].text())});
-			    !forgotten)
-				return tl::unexpected(forgotten.error());
+			NW_TRY(session.client().send({.method = "DELETE",
+						      .path = "/api/v1/cluster/records/members/" +
+							      percent_encoded(member["id"].text())}));
 	session.done(text("On the new machine:\n"
 			  "1. Configure the addresses and the data ports of the old one.\n"
 			  "2. Copy secrets/pair from this node's configuration directory to pair.key.\n3. ",

@@ -76,8 +76,8 @@ Result<> confirm(const Session &session)
 
 Query rule_query(const Session &session)
 {
-	return Query(text(policy_path, "/groups/", escaped(session.words.get("GROUP")), "/rules/",
-			  escaped(session.words.get("RULE"))));
+	return Query(text(policy_path, "/groups/", percent_encoded(session.words.get("GROUP")), "/rules/",
+			  percent_encoded(session.words.get("RULE"))));
 }
 
 Result<> get_rule(const Session &session)

@@ -109,8 +109,7 @@ Result<std::string> settle(const Session &session, const Document &document, con
 	if (is_agreed && !is_person)
 		return std::string();
 	const Look found = look(session, document, is_person);
-	if (const auto wanted = ask_about_source(is_person && !is_agreed ? found.source : "", ask); !wanted)
-		return tl::unexpected(wanted.error());
+	NW_TRY(ask_about_source(is_person && !is_agreed ? found.source : "", ask));
 	if (found.drastic.empty() || is_agreed)
 		return std::string();
 	const auto answer = is_person ? ask(text(found.drastic, ". Apply it? [y/N] ")) : std::nullopt;
@@ -146,13 +145,9 @@ Result<> check_confirm(const Words &words)
 
 Result<> apply_policy(const Session &session, const Ask &ask)
 {
-	const auto document = read_document(session);
-	if (!document)
-		return tl::unexpected(document.error());
-	const auto revision = settle(session, *document, ask);
-	if (!revision)
-		return tl::unexpected(revision.error());
-	return write_policy(session, *document, "PUT", Query(policy_path), *revision);
+	const auto document = NW_TRY(read_document(session));
+	const auto revision = NW_TRY(settle(session, document, ask));
+	return write_policy(session, document, "PUT", Query(policy_path), revision);
 }
 
 Result<> write_policy(const Session &session, const Document &document, const char *method, Query query,
@@ -163,21 +158,18 @@ Result<> write_policy(const Session &session, const Document &document, const ch
 		revision = words.get("--if-revision");
 	std::string until;
 	if (words.has("--confirm")) {
-		const auto confirm = parse_confirm(words.get("--confirm"));
-		if (!confirm)
-			return tl::unexpected(confirm.error());
-		query.add("confirm", text(confirm->duration_s));
-		until = confirm->words;
+		const auto confirm = NW_TRY(parse_confirm(words.get("--confirm")));
+		query.add("confirm", text(confirm.duration_s));
+		until = confirm.words;
 	}
 	query.add("message", words.get("--message"));
 	query.add("wait", words.has("--wait") ? "required" : "all");
 	Headers headers;
 	if (!revision.empty())
 		headers.emplace_back("If-Match", text('"', revision, '"'));
-	const auto answer = send_document(session, document, method, query.path(), std::move(headers));
-	if (!answer)
-		return tl::unexpected(answer.error());
-	print_outcome(session, outcome_of(answer->response));
+	const auto answer =
+		NW_TRY(send_document(session, document, method, query.path(), std::move(headers)));
+	print_outcome(session, outcome_of(answer.response));
 	if (!until.empty() && session.is_table())
 		session.print(text("run `neuwerkctl policy confirm` within ", until,
 				   ", or the previous policy is restored\n"));

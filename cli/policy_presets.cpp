@@ -68,10 +68,8 @@ Result<> show_preset(const Session &session, const Json::Array &presets)
 Result<> list_presets(const Session &session)
 {
 	constexpr std::size_t row_user_limit_count = 3;
-	const auto list = preset_list(session);
-	if (!list)
-		return tl::unexpected(list.error());
-	const Json::Array &presets = (*list)["items"].items();
+	const auto list = NW_TRY(preset_list(session));
+	const Json::Array &presets = list["items"].items();
 	if (session.words.has("NAME"))
 		return show_preset(session, presets);
 	const bool has_policy = !session.words.has("--offline");
@@ -93,7 +91,7 @@ Result<> list_presets(const Session &session)
 			session.warn(text(preset["replacement_notice"].text(),
 					  "; these rules keep the old hosts: ", users));
 	}
-	session.print(session.is_table() ? table.text() : structured(*list, session.style.format));
+	session.print(session.is_table() ? table.text() : structured(list, session.style.format));
 	return {};
 }
 

@@ -17,16 +17,14 @@ Result<Json> ask_about_rules(const Session &session, Query query)
 					    (since_s ? "the time is in the future" : since_s.error().what));
 		query.add("since", text(std::max<std::int64_t>(*since_s, 0)));
 	}
-	auto answer =
-		session.client().send({.method = "GET", .path = query.path(), .patience = policy_patience});
-	if (!answer)
-		return tl::unexpected(answer.error());
-	for (const Json &error : answer->json["node_errors"].items())
+	auto answer = NW_TRY(
+		session.client().send({.method = "GET", .path = query.path(), .patience = policy_patience}));
+	for (const Json &error : answer.json["node_errors"].items())
 		session.warn(text("the traffic of node ", error["node_id"].text(),
 				  " is missing: ", error["error"].text()));
-	for (const Json &note : answer->json["notes"].items())
+	for (const Json &note : answer.json["notes"].items())
 		session.warn(note.text());
-	return std::move(answer->json);
+	return std::move(answer.json);
 }
 
 Result<> suggest_policy(const Session &session)

@@ -67,18 +67,17 @@ public:
 		std::vector<std::string> command = caller_.command;
 		for (std::string &word : command)
 			word = secrets_.masked(word);
-		return run_steps({[&] { return caller_.with_file_access([&] { return open_outputs(); }); },
-				  [&] { return files_.read_files(); }, [&] { return start_sandbox(); },
-				  [&] { return files_.parse_files(); },
-				  [&] { return secrets_.store(session_.client()); },
-				  [&] { return needs_ca() ? sandbox_.create_ca() : Result<>(); },
-				  [&] { return files_.apply(); },
-				  [&] { return sandbox_.show_names(policy_.names); }})
-			.and_then([&] {
-				return sandbox_.run(command, secrets_.masked(caller_.variables),
-						    [&] { tick(); });
-			})
-			.and_then([&](int status) { return finish(status); });
+		NW_TRY(caller_.with_file_access([&] { return open_outputs(); }));
+		NW_TRY(files_.read_files());
+		NW_TRY(start_sandbox());
+		NW_TRY(files_.parse_files());
+		NW_TRY(secrets_.store(session_.client()));
+		NW_TRY(needs_ca() ? sandbox_.create_ca() : Result<>());
+		NW_TRY(files_.apply());
+		NW_TRY(sandbox_.show_names(policy_.names));
+		const auto status =
+			NW_TRY(sandbox_.run(command, secrets_.masked(caller_.variables), [&] { tick(); }));
+		return finish(status);
 	}
 
 private:
@@ -87,9 +86,9 @@ private:
 		if (const auto path = session_.world.variable("GITHUB_STEP_SUMMARY"))
 			if (const auto opened = open_to_append(*path, step_summary_); !opened)
 				session_.warn("GITHUB_STEP_SUMMARY: " + opened.error().what);
-		return run_steps({[&] { return check_replaceable("--learn", words_.get("--learn")); },
-				  [&] { return check_replaceable("--report", words_.get("--report")); },
-				  [&] { return open_to_append(words_.get("--log"), log_); }});
+		NW_TRY(check_replaceable("--learn", words_.get("--learn")));
+		NW_TRY(check_replaceable("--report", words_.get("--report")));
+		return open_to_append(words_.get("--log"), log_);
 	}
 
 	Result<> start_sandbox()
@@ -194,17 +193,15 @@ private:
 		std::vector<Denial> denials = denials_in(*evidence, policy_);
 		advise(session_.client(), policy_, denials);
 		const bool has_denial = !std::ranges::all_of(denials, &Denial::is_failure);
-		return run_steps({[&] { return write_report(denials, status, is_complete); },
-				  [&] { return words_.has("--learn") ? learn(denials) : Result<>(); }})
-			.map([&] {
-				const std::string summary = summary_of(denials);
-				session_.world.error(summary);
-				if (step_summary_ && !append(step_summary_, step_summary_of(summary)))
-					session_.warn("GITHUB_STEP_SUMMARY could not be written");
-				return status == 0 && has_denial && words_.has("--fail-on-denial")
-					       ? W_EXITCODE(exit_denied, 0)
-					       : status;
-			});
+		NW_TRY(write_report(denials, status, is_complete));
+		NW_TRY(words_.has("--learn") ? learn(denials) : Result<>());
+		const std::string summary = summary_of(denials);
+		session_.world.error(summary);
+		if (step_summary_ && !append(step_summary_, step_summary_of(summary)))
+			session_.warn("GITHUB_STEP_SUMMARY could not be written");
+		return status == 0 && has_denial && words_.has("--fail-on-denial")
+			       ? W_EXITCODE(exit_denied, 0)
+			       : status;
 	}
 
 	[[nodiscard]] Result<> write_as_caller(const std::string &path, const std::string &content) const
@@ -217,12 +214,10 @@ private:
 	{
 		if (!words_.has("--report"))
 			return {};
-		return sandbox_.allowed_records().and_then([&](const Json::Array &records) {
-			const Json report =
-				report_of(denials, records, status,
-					  is_complete && records.size() < Sandbox::record_limit_count);
-			return write_as_caller(words_.get("--report"), structured(report, Format::json));
-		});
+		const auto records = NW_TRY(sandbox_.allowed_records());
+		const Json report = report_of(denials, records, status,
+					      is_complete && records.size() < Sandbox::record_limit_count);
+		return write_as_caller(words_.get("--report"), structured(report, Format::json));
 	}
 
 	// Leaves in `denials` those that no policy file can allow. A name that was only resolved needs no
@@ -237,13 +232,11 @@ private:
 			return is_learned;
 		});
 		const std::string path = words_.get("--learn");
-		return files_.extended_by(learned, path)
-			.and_then(
-				[&](const std::string &document) { return write_as_caller(path, document); })
-			.map([&] {
-				session_.world.error(text("neuwerkctl: wrote ", path,
-							  "; destinations: ", learned.size(), '\n'));
-			});
+		const auto document = NW_TRY(files_.extended_by(learned, path));
+		NW_TRY(write_as_caller(path, document));
+		session_.world.error(
+			text("neuwerkctl: wrote ", path, "; destinations: ", learned.size(), '\n'));
+		return {};
 	}
 
 	const Caller &caller_;
@@ -263,23 +256,19 @@ private:
 Result<int> run_as_user(const Session &session, const RunOptions &options)
 {
 	const Caller user{.uid = geteuid(), .gid = getegid(), .variables = own_variables()};
-	return RunSecrets::read(user, options).and_then([&](const RunSecrets &) {
-		return run_through_sudo(session.words);
-	});
+	NW_TRY(RunSecrets::read(user, options));
+	return run_through_sudo(session.words);
 }
 
 // This process has no variables. It reads those of the caller only where it asks `world` for one.
 Result<int> run_as_root(const Session &session, const RunOptions &options)
 {
-	return Caller::find(session).and_then([&](const Caller &caller) {
-		World world = session.world;
-		world.variable = std::bind_front(&Caller::variable, &caller);
-		return RunSecrets::read(caller, options).and_then([&](RunSecrets secrets) {
-			return Run({world, session.words, session.style, nullptr}, caller, options,
-				   std::move(secrets))
-				.execute();
-		});
-	});
+	const auto caller = NW_TRY(Caller::find(session));
+	World world = session.world;
+	world.variable = std::bind_front(&Caller::variable, &caller);
+	auto secrets = NW_TRY(RunSecrets::read(caller, options));
+	return Run({world, session.words, session.style, nullptr}, caller, options, std::move(secrets))
+		.execute();
 }
 
 Result<> run_behind_appliance(const Session &session)

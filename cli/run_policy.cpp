@@ -41,19 +41,18 @@ Result<Json> stored_form(const Session &session, const Document &document)
 Result<std::string> text_of(const Session &session, const Document &source, const Extension &extension,
 			    bool is_json)
 {
-	const auto expected = stored_form(session, {source.name, extension.document.compact(), json_type});
-	if (!expected)
-		return tl::unexpected(expected.error());
+	const auto expected =
+		NW_TRY(stored_form(session, {source.name, extension.document.compact(), json_type}));
 	auto edited = yaml::insert_items(source.text, {extension.insertion});
 	const auto actual = edited.and_then([&](const std::string &written) {
 		return stored_form(session, {source.name, written, is_json ? json_type : "application/yaml"});
 	});
-	if (actual && actual->compact() == expected->compact())
+	if (actual && actual->compact() == expected.compact())
 		return edited;
 	if (source.text.find('#') != std::string::npos)
 		session.warn(text("--learn: the comments of ", source.name,
 				  " are not kept, because the rules cannot be added to its text"));
-	return structured(*expected, is_json ? Format::json : Format::yaml);
+	return structured(expected, is_json ? Format::json : Format::yaml);
 }
 
 void warn_about_files(const Session &session, const CommandPolicy &policy)
@@ -98,8 +97,7 @@ Result<> RunPolicy::read_files()
 		const bool reloads = session_.words.has("--reload");
 		if (auto checked = reloads ? caller_.check_out_of_reach(path) : Result<>(); !checked)
 			return fail(checked.error().kind, "--reload: " + checked.error().what);
-		if (auto done = caller_.with_file_access(read); !done)
-			return done;
+		NW_TRY(caller_.with_file_access(read));
 	}
 	documents_ = std::move(documents);
 	return {};
@@ -109,18 +107,15 @@ Result<> RunPolicy::parse_files()
 {
 	policy.files.clear();
 	for (const Document &document : documents_) {
-		const auto stored = stored_form(session_, document);
-		if (!stored)
-			return tl::unexpected(stored.error());
-		policy.files.emplace_back(document.name, *stored);
+		const auto stored = NW_TRY(stored_form(session_, document));
+		policy.files.emplace_back(document.name, stored);
 	}
 	warn_about_files(session_, policy);
-	return policy.check()
-		.and_then([&] { return overridden_rules(session_.client(), policy); })
-		.map([&](const std::vector<std::string> &warnings) {
-			for (const std::string &warning : warnings)
-				session_.warn(warning);
-		});
+	NW_TRY(policy.check());
+	const auto warnings = NW_TRY(overridden_rules(session_.client(), policy));
+	for (const std::string &warning : warnings)
+		session_.warn(warning);
+	return {};
 }
 
 Result<> RunPolicy::apply()
@@ -141,8 +136,11 @@ std::string RunPolicy::reload()
 		return {};
 	const std::vector<Document> documents = documents_;
 	const std::vector<PolicyFile> files = policy.files;
-	const auto done = run_steps(
-		{[&] { return read_files(); }, [&] { return parse_files(); }, [&] { return apply(); }});
+	const auto done = [&]() -> Result<> {
+		NW_TRY(read_files());
+		NW_TRY(parse_files());
+		return apply();
+	}();
 	if (done)
 		return "neuwerkctl: the edited policy applies\n";
 	documents_ = documents;
@@ -168,10 +166,8 @@ Result<std::string> RunPolicy::extended_by(const Destinations &learned, const st
 	const Document &source = documents_[base];
 	const bool is_json =
 		path.ends_with(".json") || (path == source.name && source.content_type == json_type);
-	return extend(policy.files[base], std::move(rules), is_json)
-		.and_then([&](const Extension &extension) {
-			return text_of(session_, source, extension, is_json);
-		});
+	const auto extension = NW_TRY(extend(policy.files[base], std::move(rules), is_json));
+	return text_of(session_, source, extension, is_json);
 }
 
 } // namespace neuwerk::cli

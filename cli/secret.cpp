@@ -11,7 +11,7 @@ Result<> change_secret(const Session &session, const char *method, const Json &b
 {
 	const std::string name = session.words.get("NAME");
 	return session.client()
-		.send_json(method, "/api/v1/secrets/" + escaped(name), body)
+		.send_json(method, "/api/v1/secrets/" + percent_encoded(name), body)
 		.map([&](const Answer &) {
 			session.done("secret " + name + done, Json::object({{"name", name}}));
 		});
@@ -22,9 +22,9 @@ Result<> change_secret(const Session &session, const char *method, const Json &b
 Result<std::string> read_secret(const Session &session)
 {
 	const std::string path = session.words.get("FILE");
-	return read_file(session.world, path)
-		.and_then([&](const std::string &bytes) { return decoded(bytes, path); })
-		.map([](const std::string &saved) { return std::string(trimmed(saved)); });
+	const auto bytes = NW_TRY(read_file(session.world, path));
+	const auto saved = NW_TRY(decoded(bytes, path));
+	return std::string(trimmed(saved));
 }
 
 std::vector<Handler> secret_handlers()

@@ -34,7 +34,7 @@ Result<Json> find_account(const Session &session, const std::string &words)
 
 std::string account_path(const Json &account)
 {
-	return accounts_path + '/' + escaped(account["id"].text());
+	return accounts_path + '/' + percent_encoded(account["id"].text());
 }
 
 Result<> create_account(const Session &session)
@@ -124,7 +124,7 @@ Result<> revoke_token(const Session &session)
 		return tl::unexpected(account.error());
 	const std::string token = session.words.get("TOKEN_ID");
 	const auto answer = session.client().send_json(
-		"DELETE", account_path(*account) + "/tokens/" + escaped(token), {});
+		"DELETE", account_path(*account) + "/tokens/" + percent_encoded(token), {});
 	if (!answer)
 		return tl::unexpected(answer.error());
 	session.done(text("revoked token ", token), Json::object({{"id", token}, {"status", "revoked"}}));

@@ -11,7 +11,7 @@ const std::string providers_path = "/api/v1/settings/sso/providers";
 
 std::string path_of(const Session &session)
 {
-	return providers_path + '/' + escaped(session.words.get("ID"));
+	return providers_path + '/' + percent_encoded(session.words.get("ID"));
 }
 
 // The fields of a provider as spec/http-api.md §5.14 names them; the file keeps the client secret off the

@@ -54,7 +54,7 @@ Result<> delete_silence(Session &session)
 {
 	const std::string id = session.words.get("ID");
 	return session.client()
-		.send_json("DELETE", silences_path + '/' + escaped(id), {})
+		.send_json("DELETE", silences_path + '/' + percent_encoded(id), {})
 		.map([&](const Answer &) {
 			session.done("deleted silence " + id, Json::object({{"id", id}, {"deleted", true}}));
 		});

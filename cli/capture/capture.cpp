@@ -60,10 +60,8 @@ Result<Json> download_capture(const Session &session, const Query &capture, Capt
 	for (std::uint64_t offset = 0;;) {
 		if (!is_stopped && (StopSignals::is_raised() || !is_writable.value_or(false))) {
 			is_stopped = true;
-			const auto stopped = session.client().send(
-				{.method = "DELETE", .path = capture.path(), .patience = read_timeout});
-			if (!stopped)
-				return tl::unexpected(stopped.error());
+			NW_TRY(session.client().send(
+				{.method = "DELETE", .path = capture.path(), .patience = read_timeout}));
 		}
 		const auto part =
 			session.client().send({.path = Query(capture).add("offset", text(offset)).path(),
@@ -110,22 +108,18 @@ Result<> run_capture(const Session &session)
 		return fail(ErrorKind::invalid_argument, "a capture is binary: add `-w FILE`, or pipe it "
 							 "into `tcpdump -nr -` or `tshark -r -`");
 	CaptureFile file(path);
-	if (auto opened = file.open(); !opened)
-		return opened;
+	NW_TRY(file.open());
 	const StopSignals signals;
-	const auto started = session.client().send(
-		{.method = "POST", .path = start_path(session.words).value(), .patience = start_timeout});
-	if (!started)
-		return tl::unexpected(started.error());
+	const auto started = NW_TRY(session.client().send(
+		{.method = "POST", .path = start_path(session.words).value(), .patience = start_timeout}));
 	// Scripts wait for this line before they send traffic.
-	session.world.error(text("capturing for up to ", started->json["duration"].number(), " s",
+	session.world.error(text("capturing for up to ", started.json["duration"].number(), " s",
 				 session.world.is_error_terminal ? "; press Ctrl-C to stop\n" : "\n"));
-	Query capture(text(captures_path, '/', escaped(started->json["id"].text())));
+	Query capture(text(captures_path, '/', percent_encoded(started.json["id"].text())));
 	if (session.words.has("--node"))
-		capture.add("node", started->response.header("x-neuwerk-node"));
-	return download_capture(session, capture, file).and_then([&](const Json &totals) {
-		return report_totals(session, totals, path != "-");
-	});
+		capture.add("node", started.response.header("x-neuwerk-node"));
+	const auto totals = NW_TRY(download_capture(session, capture, file));
+	return report_totals(session, totals, path != "-");
 }
 
 } // namespace

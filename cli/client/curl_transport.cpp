@@ -249,8 +249,7 @@ Result<Response> CurlTransport::run(const Request &request, Call &call)
 	was_cut_off_ = false;
 	if (!curl_)
 		return fail(ErrorKind::internal, "cannot initialize libcurl");
-	if (const auto looked = look_at_socket(); !looked)
-		return tl::unexpected(looked.error());
+	NW_TRY(look_at_socket());
 	prepare(request, call);
 	curl_slist *lines = nullptr;
 	const auto add = [&](const std::string &line) { lines = curl_slist_append(lines, line.c_str()); };

@@ -69,10 +69,8 @@ public:
 		auto response = pass(options_.target.cluster, request);
 		if (!response || response->status != not_the_leader_status)
 			return response;
-		const auto leader = leader_endpoint();
-		if (!leader)
-			return tl::unexpected(leader.error());
-		return pass(*leader, request);
+		const auto leader = NW_TRY(leader_endpoint());
+		return pass(leader, request);
 	}
 	Result<Response> stream(const Request &, const std::function<void()> &,
 				const std::function<bool(std::string_view)> &) override
@@ -84,14 +82,12 @@ public:
 private:
 	Result<Response> pass(const std::string &endpoint, const Request &request)
 	{
-		const auto channel = dial_(endpoint);
-		if (!channel)
-			return tl::unexpected(channel.error());
+		const auto channel = NW_TRY(dial_(endpoint));
 		if (options_.debug)
 			options_.debug(text("> ", request.method, ' ', request.path, " by ", endpoint));
 		grpc::ClientContext context;
 		context.set_deadline(std::chrono::system_clock::now() + request.patience);
-		const auto exchange = v1::Hop::NewStub(*channel)->Pass(&context);
+		const auto exchange = v1::Hop::NewStub(channel)->Pass(&context);
 		(void)send(*exchange, request);
 		v1::HopReplyPiece chunk;
 		Response response;
@@ -137,11 +133,9 @@ private:
 	// Returns the leader according to the contacted node.
 	Result<std::string> leader_endpoint()
 	{
-		const auto response = pass(options_.target.cluster, {.path = "/api/v1/cluster/info"});
-		if (!response)
-			return tl::unexpected(response.error());
-		const auto info = Json::parse(response->body);
-		if (response->status == 200 && info)
+		const auto response = NW_TRY(pass(options_.target.cluster, {.path = "/api/v1/cluster/info"}));
+		const auto info = Json::parse(response.body);
+		if (response.status == 200 && info)
 			for (const Json &node : (*info)["nodes"].items())
 				if (node["role"].text() == "leader")
 					return node["endpoint"].text();

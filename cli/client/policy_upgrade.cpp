@@ -35,23 +35,21 @@ Result<std::vector<Pattern>> patterns_in(std::string_view source)
 	std::vector<Next> open{Next::item};
 	std::optional<yaml::Mark> key;
 	for (;;) {
-		const auto event = parser.next();
-		if (!event)
-			return tl::unexpected(event.error());
-		if (event->type == stream_end)
+		const auto event = NW_TRY(parser.next());
+		if (event.type == stream_end)
 			return found;
 		if (open.size() > nesting_limit_count)
 			return fail(ErrorKind::invalid_argument, "the document is nested too deeply");
-		if (key && !(event->is_plain && yaml::is_null(event->value)))
-			found.push_back({*key, std::string(event->value)});
-		key = open.back() == Next::key && event->value == old_key ? std::optional(event->mark)
-									  : std::nullopt;
+		if (key && !(event.is_plain && yaml::is_null(event.value)))
+			found.push_back({*key, std::string(event.value)});
+		key = open.back() == Next::key && event.value == old_key ? std::optional(event.mark)
+									 : std::nullopt;
 		if (open.back() != Next::item)
 			open.back() = open.back() == Next::key ? Next::value : Next::key;
-		if (event->type == collection_end)
+		if (event.type == collection_end)
 			open.pop_back();
-		else if (event->type == mapping || event->type == sequence)
-			open.push_back(event->type == mapping ? Next::key : Next::item);
+		else if (event.type == mapping || event.type == sequence)
+			open.push_back(event.type == mapping ? Next::key : Next::item);
 	}
 }
 
@@ -105,13 +103,11 @@ Result<UpgradedPolicy> upgrade_policy(std::string_view bytes)
 {
 	std::string converted;
 	const auto document = utf8_of(bytes, converted);
-	const auto patterns = document.and_then(patterns_in);
-	if (!patterns)
-		return tl::unexpected(patterns.error());
+	const auto patterns = NW_TRY(document.and_then(patterns_in));
 	UpgradedPolicy out;
 	TextCursor cursor{*document};
 	std::size_t copied = 0;
-	for (const auto &[mark, value] : *patterns) {
+	for (const auto &[mark, value] : patterns) {
 		const std::string_view rest = document->substr(cursor.offset_of(mark));
 		const bool is_quoted = rest.starts_with('"') || rest.starts_with('\'');
 		const hosts::RegexEntries meaning = hosts::entries_of_regex(trimmed(value));

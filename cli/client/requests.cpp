@@ -5,27 +5,13 @@
 #include "base/error_codes.h"
 #include "base/text.h"
 
-#include <curl/curl.h>
-
-#include <memory>
-
 namespace neuwerk::cli {
-
-std::string escaped(std::string_view words)
-{
-	const std::unique_ptr<char, decltype(&curl_free)> encoded(
-		curl_easy_escape(nullptr, std::string(words).c_str(), static_cast<int>(words.size())),
-		curl_free);
-	if (!encoded)
-		throw std::bad_alloc();
-	return encoded.get();
-}
 
 Query &Query::add(std::string_view key, std::string_view value)
 {
 	if (value.empty())
 		return *this;
-	path_ += text(separator_, key, '=', escaped(value));
+	path_ += text(separator_, key, '=', percent_encoded(value));
 	separator_ = '&';
 	return *this;
 }
@@ -107,14 +93,12 @@ Error error_of(const Response &response, const std::string &method, const std::s
 
 Result<Answer> Client::send(const Request &request)
 {
-	auto response = transport_.exchange(request);
-	if (!response)
-		return tl::unexpected(response.error());
-	const bool is_answer = (response->status >= 200 && response->status <= 299) ||
-			       response->status == request.accept_status;
+	auto response = NW_TRY(transport_.exchange(request));
+	const bool is_answer = (response.status >= 200 && response.status <= 299) ||
+			       response.status == request.accept_status;
 	if (!is_answer)
-		return tl::unexpected(error_of(*response, request.method, request.path));
-	Answer answer{std::move(*response), {}};
+		return tl::unexpected(error_of(response, request.method, request.path));
+	Answer answer{std::move(response), {}};
 	if (auto json = Json::parse(answer.response.body))
 		answer.json = std::move(*json);
 	return answer;
@@ -147,12 +131,10 @@ Result<> Client::stream(const std::string &path, const std::function<void()> &op
 			const std::function<bool(const StreamEvent &)> &take)
 {
 	EventReader reader;
-	const auto response = transport_.stream(
-		{.path = path}, opened, [&](std::string_view bytes) { return reader.feed(bytes, take); });
-	if (!response)
-		return tl::unexpected(response.error());
-	if (response->status != 200)
-		return tl::unexpected(error_of(*response, "GET", path));
+	const auto response = NW_TRY(transport_.stream(
+		{.path = path}, opened, [&](std::string_view bytes) { return reader.feed(bytes, take); }));
+	if (response.status != 200)
+		return tl::unexpected(error_of(response, "GET", path));
 	return {};
 }
 

@@ -1,6 +1,7 @@
 // Sends API requests and returns the responses as JSON trees. Errors are ready to be printed.
 #pragma once
 
+#include "base/percent_encoding.h"
 #include "client/json.h"
 #include "client/transport.h"
 
@@ -9,9 +10,6 @@
 #include <string_view>
 
 namespace neuwerk::cli {
-
-// One segment of a path, percent-escaped: nothing in it can become another segment or a query.
-[[nodiscard]] std::string escaped(std::string_view words);
 
 // "/api/v1/flows" with "?limit=5" and so on; empty values are left out.
 class Query {

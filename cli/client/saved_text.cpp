@@ -104,19 +104,17 @@ Result<std::string> token_in(std::string_view bytes, const std::string &origin)
 	const auto no_token = [&](std::string_view cause) {
 		return fail(ErrorKind::invalid_argument, text(origin, ": ", cause));
 	};
-	auto content = decoded(bytes, origin);
-	if (!content)
-		return content;
-	if (content->find("-----BEGIN ") != std::string::npos)
+	auto content = NW_TRY(decoded(bytes, origin));
+	if (content.find("-----BEGIN ") != std::string::npos)
 		return no_token("this is a PEM certificate or key, not a token: pass certificates with --ca");
-	if (const auto json = Json::parse(*content); json && json->is_object()) {
+	if (const auto json = Json::parse(content); json && json->is_object()) {
 		const std::string token = (*json)["token"].text();
 		return token.empty() ? no_token("JSON without a member \"token\"")
 				     : Result<std::string>(token);
 	}
 	std::string joined; // a token that a mail program cut into lines
 	std::vector<std::string> all, tokens;
-	std::istringstream lines(*content);
+	std::istringstream lines(content);
 	for (std::string line; std::getline(lines, line);)
 		for (std::string &word : words_of(line)) {
 			joined += word;

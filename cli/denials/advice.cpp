@@ -39,12 +39,10 @@ Result<Json::Array> evaluate(Client &client, CommandPolicy policy, const std::ve
 	std::ranges::transform(targets, std::back_inserter(tests), test_of);
 	Json document = policy.document();
 	document.set("tests", std::move(tests));
-	return client.send_json("POST", "/api/v1/policy/test", document)
-		.and_then([&](const Answer &answer) -> Result<Json::Array> {
-			if (answer.json["tests"].items().size() != targets.size())
-				return fail(ErrorKind::internal, "the appliance has skipped a test");
-			return answer.json["tests"].items();
-		});
+	const auto answer = NW_TRY(client.send_json("POST", "/api/v1/policy/test", document));
+	if (answer.json["tests"].items().size() != targets.size())
+		return fail(ErrorKind::internal, "the appliance has skipped a test");
+	return answer.json["tests"].items();
 }
 
 bool is_allowed_by_option(const Json &result)

@@ -57,10 +57,9 @@ Result<Destination> parse_host_and_service(const std::string &written)
 		if (colon != std::string::npos && written[colon] != ':')
 			return invalid("write [ADDRESS]:PORT");
 	}
-	return parse_host(host).and_then([&](const std::string &parsed) -> Result<Destination> {
-		return colon == std::string::npos ? Destination{parsed}
-						  : with_service(parsed, written.substr(colon + 1));
-	});
+	const auto parsed = NW_TRY(parse_host(host));
+	return colon == std::string::npos ? Destination{parsed}
+					  : with_service(parsed, written.substr(colon + 1));
 }
 
 Result<Destination> parse_request(const std::string &method, const std::string &url)
@@ -71,16 +70,14 @@ Result<Destination> parse_request(const std::string &method, const std::string &
 		return invalid("write a request as in POST=https://NAME/PATH");
 	const std::size_t host_at = url.find("//") + 2,
 			  path_at = std::min(url.find('/', host_at), url.size());
-	auto out = parse_host_and_service(url.substr(host_at, path_at - host_at));
-	if (!out)
-		return out;
-	out->method = method;
-	out->path = path_at == url.size() ? "/" : url.substr(path_at);
-	if (out->port == 0)
-		out->port = is_plain ? http_port : https_port;
+	auto out = NW_TRY(parse_host_and_service(url.substr(host_at, path_at - host_at)));
+	out.method = method;
+	out.path = path_at == url.size() ? "/" : url.substr(path_at);
+	if (out.port == 0)
+		out.port = is_plain ? http_port : https_port;
 	const auto is_unusual = [](char letter) { return letter <= ' ' || letter > '~'; };
-	if (out->protocol != "tcp" || out->path.find_first_of("?#") != std::string::npos ||
-	    out->path.find('*') < out->path.size() - 1 || std::ranges::any_of(out->path, is_unusual))
+	if (out.protocol != "tcp" || out.path.find_first_of("?#") != std::string::npos ||
+	    out.path.find('*') < out.path.size() - 1 || std::ranges::any_of(out.path, is_unusual))
 		return invalid(
 			"the path must be percent-encoded, without a query, and with * only at its end");
 	return out;

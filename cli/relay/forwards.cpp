@@ -100,8 +100,7 @@ Result<> start_forwards(Context &context)
 				    Side::command,
 				    {{asio::ip::make_address(gateway_address), port}}});
 	for (const Forward &forward : forwards)
-		if (auto started = start_forward(context, forward); !started)
-			return started;
+		NW_TRY(start_forward(context, forward));
 	return {};
 }
 

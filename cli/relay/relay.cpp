@@ -58,15 +58,12 @@ public:
 	Result<> run()
 	{
 		const Setup &setup = context_.setup;
-		auto prepared =
-			enter(context_.stack, setup.stack_namespace)
-				.and_then([&] { return enter(context_.command, setup.command_namespace); })
-				.and_then([&] { return start_forwards(context_); })
-				.and_then(setup.drop_privileges)
-				.and_then([&] { return context_.stack.run(setup.drop_privileges); })
-				.and_then([&] { return context_.command.run(setup.drop_privileges); });
-		if (!prepared)
-			return prepared;
+		NW_TRY(enter(context_.stack, setup.stack_namespace)
+			       .and_then([&] { return enter(context_.command, setup.command_namespace); })
+			       .and_then([&] { return start_forwards(context_); })
+			       .and_then(setup.drop_privileges)
+			       .and_then([&] { return context_.stack.run(setup.drop_privileges); })
+			       .and_then([&] { return context_.command.run(setup.drop_privileges); }));
 		await_packets(appliance_);
 		await_packets(stack_);
 		expire();

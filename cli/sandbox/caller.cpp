@@ -141,18 +141,15 @@ Result<Caller> Caller::find(const Session &session)
 		return fail(ErrorKind::invalid_argument, "SUDO_UID or SUDO_GID is not a number");
 	caller.uid = static_cast<uid_t>(*uid);
 	caller.gid = static_cast<gid_t>(*gid);
-	const auto adopt = [&]() -> Result<> {
-		if (!session.words.has("--caller"))
-			return caller.uid == 0 ? Result<>() : adopt_account(caller);
-		return take_handover(session.words.get("--caller"), caller.uid)
-			.and_then([&](Handover handover) {
-				return adopt_handover(caller, std::move(handover));
-			});
-	};
-	return run_steps({adopt, check_capabilities}).map([&] {
-		caller.descriptors = inherited_descriptors();
-		return caller;
-	});
+	if (session.words.has("--caller")) {
+		auto handover = NW_TRY(take_handover(session.words.get("--caller"), caller.uid));
+		NW_TRY(adopt_handover(caller, std::move(handover)));
+	} else if (caller.uid != 0) {
+		NW_TRY(adopt_account(caller));
+	}
+	NW_TRY(check_capabilities());
+	caller.descriptors = inherited_descriptors();
+	return caller;
 }
 
 std::optional<std::string> Caller::variable(const char *name) const
@@ -185,10 +182,10 @@ Result<> Caller::become() const
 		if ((std::uint64_t{kept | file_capabilities} >> capability & 1) == 0 &&
 		    prctl(PR_CAPBSET_DROP, capability) != 0)
 			return call_result(-1, "drop", "the capabilities");
-	if (starts_root)
-		return call_result(setgroups(0, nullptr), "set", "root's groups").and_then([&] {
-			return change_identity(0, 0, kept);
-		});
+	if (starts_root) {
+		NW_TRY(call_result(setgroups(0, nullptr), "set", "root's groups"));
+		return change_identity(0, 0, kept);
+	}
 	return drop_privileges();
 }
 

@@ -36,8 +36,7 @@ Result<> hide_sockets()
 {
 	for (const char *directory : hidden_directories)
 		if (std::error_code unused; std::filesystem::is_directory(directory, unused))
-			if (auto hidden = mount_empty("tmpfs", directory, "mode=555"); !hidden)
-				return hidden;
+			NW_TRY(mount_empty("tmpfs", directory, "mode=555"));
 	return mount_empty("tmpfs", sandbox::appliance_directory, "mode=555");
 }
 
@@ -126,22 +125,22 @@ Result<int> run_confined(const std::vector<std::string> &command, const Caller &
 	const sigset_t signals = block_forwarded_signals(before);
 	GroupSignals of_group;
 	PidNamespace processes;
-	const auto child = processes.spawn([&] {
+	const pid_t child = NW_TRY(processes.spawn([&]() -> Result<> {
 		pthread_sigmask(SIG_SETMASK, &before, nullptr);
-		const bool is_root = caller.uid == 0 || caller.starts_root;
-		return run_steps({prepare, hide_sockets,
-				  [&] { return is_root ? protect_kernel_settings() : Result<>(); },
-				  [&] { return caller.become(); }, [&]() -> Result<> { execute(command); }});
-	});
-	return child.map([&](pid_t pid) {
-		(void)std::signal(SIGPIPE, SIG_IGN); // A closed standard error must not end the command.
-		(void)std::signal(SIGTTOU, SIG_IGN);
-		const int status = forward_signals(pid, signals, of_group, tick);
-		// A shell takes the terminal, and cannot give it back to a group outside its PID namespace.
-		if (tcgetpgrp(STDIN_FILENO) == pid)
-			tcsetpgrp(STDIN_FILENO, getpgrp());
-		return status;
-	});
+		NW_TRY(prepare());
+		NW_TRY(hide_sockets());
+		if (caller.uid == 0 || caller.starts_root)
+			NW_TRY(protect_kernel_settings());
+		NW_TRY(caller.become());
+		execute(command);
+	}));
+	(void)std::signal(SIGPIPE, SIG_IGN); // A closed standard error must not end the command.
+	(void)std::signal(SIGTTOU, SIG_IGN);
+	const int status = forward_signals(child, signals, of_group, tick);
+	// A shell takes the terminal, and cannot give it back to a group outside its PID namespace.
+	if (tcgetpgrp(STDIN_FILENO) == child)
+		tcsetpgrp(STDIN_FILENO, getpgrp());
+	return status;
 }
 
 void exit_like(int wait_status)

@@ -60,9 +60,9 @@ public:
 	[[nodiscard]] Result<> write() const
 	{
 		const std::string directory = copy_.parent_path();
-		return run_steps({[&] { return make_directories(directory); },
-				  [&] { return set_mode(directory, 0755); },
-				  [&] { return write_readable(copy_, content_); }});
+		NW_TRY(make_directories(directory));
+		NW_TRY(set_mode(directory, 0755));
+		return write_readable(copy_, content_);
 	}
 
 	[[nodiscard]] Result<> cover() const
@@ -136,13 +136,10 @@ Result<> write_name_files(const relay::NameSettings &names, const std::string &p
 {
 	const std::string proxy_line =
 		proxy_host.empty() ? "" : text(relay::gateway_address, ' ', proxy_host, '\n');
-	return write_readable(copy_of(relay::resolver_path),
-			      text("nameserver ", relay::gateway_address, '\n', names.resolvers.settings))
-		.and_then([&] {
-			return write_readable(copy_of(relay::hosts_path), proxy_line +
-										  own_name_line(names.hosts) +
-										  names.hosts.local_lines);
-		});
+	NW_TRY(write_readable(copy_of(relay::resolver_path),
+			      text("nameserver ", relay::gateway_address, '\n', names.resolvers.settings)));
+	return write_readable(copy_of(relay::hosts_path),
+			      proxy_line + own_name_line(names.hosts) + names.hosts.local_lines);
 }
 
 Result<> mount_name_files(const std::vector<HiddenFile> &hidden)
@@ -150,11 +147,12 @@ Result<> mount_name_files(const std::vector<HiddenFile> &hidden)
 	std::vector<StandIn> stand_ins;
 	for (const HiddenFile &file : hidden) {
 		const StandIn &added = stand_ins.emplace_back(file, stand_ins.size());
-		if (auto done = added.write().and_then([&] { return added.cover(); }); !done)
-			return done;
+		NW_TRY(added.write());
+		NW_TRY(added.cover());
 	}
 	(void)cover_with_copy(relay::hosts_path); // Not every machine has that file.
-	return cover_with_copy(relay::resolver_path).and_then([&] { return start_keeper(stand_ins); });
+	NW_TRY(cover_with_copy(relay::resolver_path));
+	return start_keeper(stand_ins);
 }
 
 } // namespace neuwerk::cli

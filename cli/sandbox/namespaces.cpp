@@ -31,14 +31,6 @@ namespace {
 
 } // namespace
 
-Result<> run_steps(std::initializer_list<Step> steps)
-{
-	for (const Step &step : steps)
-		if (auto done = step(); !done)
-			return done;
-	return {};
-}
-
 Result<> call_result(long result, std::string_view what, std::string_view object)
 {
 	return result < 0 ? tl::unexpected(system_error(what, object, errno)) : Result<>();
@@ -137,9 +129,11 @@ Result<pid_t> PidNamespace::spawn(const Step &body)
 	if (!child || *child != 0)
 		return child;
 	init_pipe_.reset();
-	const auto done =
-		run_steps({[] { return call_result(unshare(CLONE_NEWNS), "create", "a mount namespace"); },
-			   [] { return mount_empty("proc", "/proc", ""); }, body});
+	const auto done = [&]() -> Result<> {
+		NW_TRY(call_result(unshare(CLONE_NEWNS), "create", "a mount namespace"));
+		NW_TRY(mount_empty("proc", "/proc", ""));
+		return body();
+	}();
 	if (!done)
 		std::fprintf(stderr, "neuwerkctl: %s\n", done.error().what.c_str());
 	_exit(done ? 0 : exit_not_prepared);

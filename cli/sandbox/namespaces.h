@@ -16,8 +16,6 @@ namespace neuwerk::cli {
 inline constexpr int exit_not_prepared = 125, exit_not_executable = 126, exit_no_program = 127;
 
 using Step = std::function<Result<>()>;
-// Stops at the first failure.
-[[nodiscard]] Result<> run_steps(std::initializer_list<Step> steps);
 // Turns the result of a system call into an error.
 [[nodiscard]] Result<> call_result(long result, std::string_view what, std::string_view object);
 

@@ -71,7 +71,8 @@ Result<> create_network(Fd &made, Fd *tun)
 	made = Fd(open(path, O_RDONLY | O_CLOEXEC));
 	Result<> opened =
 		apply_settings().and_then([&] { return tun != nullptr ? open_tun(*tun) : Result<>(); });
-	return enter_network(own).and_then([&] { return opened; });
+	NW_TRY(enter_network(own));
+	return opened;
 }
 
 // Returns a path of the descriptor that stays valid in the next program.
@@ -84,19 +85,16 @@ std::string inherited_path(const Fd &fd)
 Result<> run_ip(PidNamespace &services, const Fd &network, const std::function<std::string()> &script)
 {
 	const std::string path = sandbox::appliance_directory + "/ip-batch";
-	const auto child = services.spawn([&] {
-		return run_steps({become_service, [&] { return enter_network(network); },
-				  [&] { return SystemFiles().write_synced(path, script()); },
-				  [&]() -> Result<> {
-					  execute({"ip", "-batch", path});
-				  }});
-	});
-	return child.and_then([](pid_t pid) -> Result<> {
-		int status = 0;
-		return waitpid(pid, &status, 0) == pid && status == 0
-			       ? Result<>()
-			       : service_failure("cannot set up the network");
-	});
+	const pid_t child = NW_TRY(services.spawn([&]() -> Result<> {
+		NW_TRY(become_service());
+		NW_TRY(enter_network(network));
+		NW_TRY(SystemFiles().write_synced(path, script()));
+		execute({"ip", "-batch", path});
+	}));
+	int status = 0;
+	if (waitpid(child, &status, 0) != child || status != 0)
+		return service_failure("cannot set up the network");
+	return {};
 }
 
 std::string if_ipv6(const std::string &lines)
@@ -157,15 +155,12 @@ bool is_told_to_end()
 
 Result<> SandboxNetwork::create(PidNamespace &services, const std::optional<Address> &proxy_address)
 {
-	return run_steps({[&] { return create_network(command, nullptr); },
-			  [&] { return create_network(appliance, &appliance_tun_); },
-			  [&] { return create_network(stack_, &stack_tun_); },
-			  [&] {
-				  return run_ip(services, appliance,
-						[&] { return appliance_script(command, proxy_address); });
-			  },
-			  [&] { return run_ip(services, command, command_script); },
-			  [&] { return run_ip(services, stack_, stack_script); }});
+	NW_TRY(create_network(command, nullptr));
+	NW_TRY(create_network(appliance, &appliance_tun_));
+	NW_TRY(create_network(stack_, &stack_tun_));
+	NW_TRY(run_ip(services, appliance, [&] { return appliance_script(command, proxy_address); }));
+	NW_TRY(run_ip(services, command, command_script));
+	return run_ip(services, stack_, stack_script);
 }
 
 Result<> SandboxNetwork::start_relay(PidNamespace &services, const Caller &caller, relay::Openings openings)

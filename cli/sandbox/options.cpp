@@ -122,11 +122,9 @@ Result<RunOptions> RunOptions::parse(const Words &words)
 					       &Destination::host);
 	}
 	for (const std::string &written : words.all("--secret"))
-		if (auto added = add_secret(written, options); !added)
-			return tl::unexpected(added.error());
+		NW_TRY(add_secret(written, options));
 	for (const std::string &written : words.all("--secret-file"))
-		if (auto added = add_secret_file(written, options); !added)
-			return tl::unexpected(added.error());
+		NW_TRY(add_secret_file(written, options));
 	for (const std::string &written : words.all("--publish")) {
 		const auto port = static_cast<std::uint16_t>(parse_number(written, UINT16_MAX).value_or(0));
 		if (port == 0)

@@ -34,16 +34,16 @@ const std::string findings_path = text("/api/v1/audit/findings?limit=", Sandbox:
 Result<> mount_private_files()
 {
 	const std::string pins = appliance_directory + "/pins";
-	return run_steps(
-		{[] { return call_result(unshare(CLONE_NEWNS), "create", "a mount namespace"); },
-		 [] { return call_result(mount("", "/", "", MS_REC | MS_SLAVE, nullptr), "mount", "/"); },
-		 // In a container, /proc/sys is read-only, and the new network namespaces need settings.
-		 [] { return mount_empty("proc", "/proc", ""); },
-		 // The size is only a limit, but neuwerkd wants free space.
-		 [] { return mount_empty("tmpfs", sandbox::shared_directory, "mode=755,size=2g"); },
-		 [&] { return make_directories(pins); }, [] { return set_mode(appliance_directory, 0755); },
-		 [] { return make_private_directory(secrets_directory); },
-		 [&] { return mount_empty("bpf", pins, "mode=700"); }});
+	NW_TRY(call_result(unshare(CLONE_NEWNS), "create", "a mount namespace"));
+	NW_TRY(call_result(mount("", "/", "", MS_REC | MS_SLAVE, nullptr), "mount", "/"));
+	// In a container, /proc/sys is read-only, and the new network namespaces need settings.
+	NW_TRY(mount_empty("proc", "/proc", ""));
+	// The size is only a limit, but neuwerkd wants free space.
+	NW_TRY(mount_empty("tmpfs", sandbox::shared_directory, "mode=755,size=2g"));
+	NW_TRY(make_directories(pins));
+	NW_TRY(set_mode(appliance_directory, 0755));
+	NW_TRY(make_private_directory(secrets_directory));
+	return mount_empty("bpf", pins, "mode=700");
 }
 
 Json proxy_config(const Sandbox::Settings &settings, bool has_ca_file)
@@ -112,9 +112,9 @@ Result<> Sandbox::write_config() const
 		"  - {interface: inside, side: inside, mode: generic}\n",
 		"  - {interface: outside, side: outside, mode: generic}\n");
 	const std::string password = settings_.proxy ? settings_.proxy->password : "";
-	return run_steps({[&] { return world_.files->write_synced(ca_file, certificates); },
-			  [&] { return world_.files->write_synced(secrets_directory + "/parent", password); },
-			  [&] { return world_.files->write_synced(config_file, config); }});
+	NW_TRY(world_.files->write_synced(ca_file, certificates));
+	NW_TRY(world_.files->write_synced(secrets_directory + "/parent", password));
+	return world_.files->write_synced(config_file, config);
 }
 
 Result<> Sandbox::start(Settings settings)
@@ -130,20 +130,18 @@ Result<> Sandbox::start(Settings settings)
 			proxy_address = *address;
 		}
 	}
-	const auto become_daemon = [&] {
+	NW_TRY(mount_private_files());
+	NW_TRY(network_.create(services_, proxy_address));
+	NW_TRY(write_config());
+	NW_TRY(network_.start_relay(services_, caller_, settings_.openings));
+	daemon_ = NW_TRY(services_.spawn([&]() -> Result<> {
 		// neuwerkd changes this setting of the machine for a moment, and may be killed then.
 		(void)cover_file("/sys/kernel/rcu_expedited", "/dev/null");
-		return run_steps({become_service, [&] { return enter_network(network_.appliance); },
-				  [&] {
-					  return world_.become_neuwerkd({"--config", config_file});
-				  }});
-	};
-	return run_steps(
-		{mount_private_files, [&] { return network_.create(services_, proxy_address); },
-		 [&] { return write_config(); },
-		 [&] { return network_.start_relay(services_, caller_, settings_.openings); },
-		 [&] { return services_.spawn(become_daemon).map([&](pid_t pid) { daemon_ = pid; }); },
-		 [&] { return await_success("/api/v1/policy"); }});
+		NW_TRY(become_service());
+		NW_TRY(enter_network(network_.appliance));
+		return world_.become_neuwerkd({"--config", config_file});
+	}));
+	return await_success("/api/v1/policy");
 }
 
 Result<> Sandbox::await_success(const std::string &path) const
@@ -165,12 +163,11 @@ Result<> Sandbox::create_ca()
 {
 	const std::string route = "/api/v1/settings/tls-intercept-ca/";
 	Client client(*api_);
-	return client.send({.method = "POST", .path = route + "generate"})
-		.and_then([&](const Answer &) { return client.get(route + "cert"); })
-		.and_then([&](const Answer &ca) {
-			return write_trust_stores(world_, caller_, ca.response.body);
-		})
-		.map([&](Variables variables) { trust_variables_ = std::move(variables); });
+	NW_TRY(client.send({.method = "POST", .path = route + "generate"}));
+	const auto ca = NW_TRY(client.get(route + "cert"));
+	auto variables = NW_TRY(write_trust_stores(world_, caller_, ca.response.body));
+	trust_variables_ = std::move(variables);
+	return {};
 }
 
 Result<> Sandbox::show_names(const relay::NameSettings &names) const
@@ -190,10 +187,9 @@ Result<int> Sandbox::run(const std::vector<std::string> &command, Variables vari
 		variables[name] = value;
 	variables_ = std::move(variables);
 	lookups_.start(copy_of(relay::resolver_path));
-	return await_success("/ready").and_then([&] {
-		return run_confined(
-			command, caller_, [&] { return prepare_command(); }, tick);
-	});
+	NW_TRY(await_success("/ready"));
+	return run_confined(
+		command, caller_, [&] { return prepare_command(); }, tick);
 }
 
 Result<> Sandbox::prepare_command() const
@@ -201,9 +197,8 @@ Result<> Sandbox::prepare_command() const
 	for (const auto &[name, value] : variables_)
 		set_variable(name, value);
 	mount_trust_store(trust_variables_);
-	return enter_network(network_.command).and_then([&] {
-		return mount_name_files(settings_.hidden_files);
-	});
+	NW_TRY(enter_network(network_.command));
+	return mount_name_files(settings_.hidden_files);
 }
 
 std::vector<CommandLine> Sandbox::command_lines() const
@@ -247,10 +242,8 @@ Result<> Sandbox::await_marker(const std::string &path) const
 	for (const auto end = std::chrono::steady_clock::now() + marker_timeout;
 	     std::chrono::steady_clock::now() < end; std::this_thread::sleep_for(poll_pause)) {
 		network_.send_datagram(marker_);
-		const auto answer = Client(*api_).get(path);
-		if (!answer)
-			return tl::unexpected(answer.error());
-		if (std::ranges::any_of(answer->json["items"].items(), [](const Json &item) {
+		const auto answer = NW_TRY(Client(*api_).get(path));
+		if (std::ranges::any_of(answer.json["items"].items(), [](const Json &item) {
 			    return item["dst_ip"].text() == marker_address ||
 				   item["address"].text() == marker_address;
 		    }))
@@ -279,12 +272,10 @@ Result<Evidence> Sandbox::final_evidence(bool has_proxy_rules)
 Result<Json::Array> Sandbox::allowed_records()
 {
 	std::this_thread::sleep_for(proxy_request_delay);
-	return await_marker(text("/api/v1/history?port=", marker_.port))
-		.and_then([&] {
-			return Client(*api_).get(
-				text("/api/v1/history?verdict=allowed&limit=", record_limit_count));
-		})
-		.map([](const Answer &answer) { return answer.json["items"].items(); });
+	NW_TRY(await_marker(text("/api/v1/history?port=", marker_.port)));
+	const auto answer =
+		NW_TRY(Client(*api_).get(text("/api/v1/history?verdict=allowed&limit=", record_limit_count)));
+	return answer.json["items"].items();
 }
 
 } // namespace neuwerk::cli

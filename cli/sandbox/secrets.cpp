@@ -143,8 +143,7 @@ void RunSecrets::mask(std::string_view value, const std::string &placeholder)
 Result<> RunSecrets::store(Client client) const
 {
 	for (const Injection &injection : injections)
-		if (auto stored = store_value(client, injection, values_.at(injection.variable)); !stored)
-			return stored;
+		NW_TRY(store_value(client, injection, values_.at(injection.variable)));
 	return {};
 }
 

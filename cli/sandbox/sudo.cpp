@@ -39,8 +39,7 @@ public:
 		sigset_t before{};
 		const sigset_t signals = block_forwarded_signals(before);
 		signals_ = Fd(signalfd(-1, &signals, SFD_CLOEXEC));
-		if (auto listening = listen_at_free_name(); !listening)
-			return tl::unexpected(listening.error());
+		NW_TRY(listen_at_free_name());
 		sudo_ = signals_ ? fork() : -1;
 		if (sudo_ < 0)
 			return tl::unexpected(system_error("start", "sudo", errno));

@@ -63,7 +63,8 @@ Result<Handover> receive_state(Fd &socket)
 			const auto state =
 				read_to_end(descriptor.get(), "the environment", state_limit_bytes);
 			descriptor.reset();
-			return renumber(socket, descriptors).and_then([&] { return state.map(parse_state); });
+			NW_TRY(renumber(socket, descriptors));
+			return state.map(parse_state);
 		}
 		if (!descriptor || number <= STDERR_FILENO ||
 		    !descriptors.emplace(number, std::move(descriptor)).second)
@@ -110,11 +111,10 @@ Result<Handover> take_handover(const std::string &socket_name, uid_t uid)
 	    peer_of(connection).uid != uid)
 		return fail(ErrorKind::invalid_argument,
 			    "--caller: no process of sudo's user waits there; run adds this option itself");
-	return receive_state(connection).and_then([&](Handover handover) {
-		return read_identity(connection, peer_of(connection), handover)
-			.and_then([&] { return follow_signals(connection); })
-			.map([&] { return std::move(handover); });
-	});
+	auto handover = NW_TRY(receive_state(connection));
+	NW_TRY(read_identity(connection, peer_of(connection), handover));
+	NW_TRY(follow_signals(connection));
+	return handover;
 }
 
 } // namespace neuwerk::cli

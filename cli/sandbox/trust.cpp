@@ -129,8 +129,7 @@ Result<Variables> write_trust_stores(World &world, const Caller &caller, const s
 	variables[java_variable] = text(java_options.value_or(""), java_options ? " " : "",
 					"-Djavax.net.ssl.trustStore=", java_store);
 	for (const auto &[path, content] : files)
-		if (auto written = write_whole(*world.files, path, content, 0644); !written)
-			return tl::unexpected(written.error());
+		NW_TRY(write_whole(*world.files, path, content, 0644));
 	return variables;
 }
 

@@ -105,12 +105,10 @@ Result<Bytes> layer4_of(const PacketText &packet, const Names &names)
 	for (std::size_t i = 0; i < packet.payload_bytes; i++)
 		bytes.push_back(payload_byte(i));
 	for (const PacketText &quoted : packet.quoted) {
-		auto about = datagram_of(quoted, names);
-		if (!about)
-			return about;
+		auto about = NW_TRY(datagram_of(quoted, names));
 		const std::size_t ip_bytes = NW_IPV4_MIN_BYTES + quoted.ip_options.size();
-		about->resize(ip_bytes + quoted.visible_bytes());
-		bytes.insert(bytes.end(), about->begin(), about->end());
+		about.resize(ip_bytes + quoted.visible_bytes());
+		bytes.insert(bytes.end(), about.begin(), about.end());
 	}
 	return bytes;
 }
@@ -226,15 +224,13 @@ std::optional<PacketText> packet_in(std::span<const std::uint8_t> frame)
 Result<Bytes> frame_of(const PacketText &packet, const Names &names, const Mac &destination,
 		       const Mac &source)
 {
-	auto datagram = datagram_of(packet, names);
-	if (!datagram)
-		return datagram;
+	auto datagram = NW_TRY(datagram_of(packet, names));
 	Bytes frame(destination.begin(), destination.end());
 	frame.insert(frame.end(), source.begin(), source.end());
 	if (packet.has_vlan)
 		frame.insert(frame.end(), {0x81, 0x00, 0x00, 0x05});
 	frame.insert(frame.end(), {0x08, 0x00});
-	frame.insert(frame.end(), datagram->begin(), datagram->end());
+	frame.insert(frame.end(), datagram.begin(), datagram.end());
 	return frame;
 }
 

@@ -78,26 +78,20 @@ Result<> check_roles(const std::vector<std::string> &roles)
 
 Result<identity::MintRequest> read_request(const Request &request, std::int64_t now_s)
 {
-	const auto body = Body::parse(request.body);
-	if (!body)
-		return tl::unexpected(body.error());
-	auto sub = body->text("sub");
-	auto ttl = body->text_or_none("ttl");
-	auto kid = body->text_or_none("kid");
-	auto roles = body->texts_or_none("roles");
+	const auto body = NW_TRY(Body::parse(request.body));
+	auto sub = body.text("sub");
+	auto ttl = body.text_or_none("ttl");
+	auto kid = body.text_or_none("kid");
+	auto roles = body.texts_or_none("roles");
 	for (const Error *error : {sub ? nullptr : &sub.error(), ttl ? nullptr : &ttl.error(),
 				   kid ? nullptr : &kid.error(), roles ? nullptr : &roles.error()})
 		if (error)
 			return tl::unexpected(*error);
 	identity::MintRequest read{std::move(*sub), std::nullopt, std::move(*kid),
 				   roles->value_or(std::vector<std::string>{})};
-	if (auto known = check_roles(read.roles); !known)
-		return tl::unexpected(std::move(known.error()));
+	NW_TRY(check_roles(read.roles));
 	if (*ttl) {
-		const auto ttl_s = identity::parse_ttl(**ttl, now_s);
-		if (!ttl_s)
-			return tl::unexpected(ttl_s.error());
-		read.ttl_s = *ttl_s;
+		read.ttl_s = NW_TRY(identity::parse_ttl(**ttl, now_s));
 	}
 	return read;
 }

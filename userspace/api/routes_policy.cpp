@@ -207,34 +207,26 @@ Response validate(Services &services, const Call &call)
 
 Result<std::string> document_at(Services &services, std::uint64_t revision)
 {
-	auto record = services.policies.policy_at(revision);
-	if (!record)
-		return tl::unexpected(record.error());
-	return std::move(record->document);
+	auto record = NW_TRY(services.policies.policy_at(revision));
+	return std::move(record.document);
 }
 
 Result<std::string> current_document(Services &services)
 {
-	auto record = services.policies.policy();
-	if (!record)
-		return tl::unexpected(record.error());
-	return std::move(record->document);
+	auto record = NW_TRY(services.policies.policy());
+	return std::move(record.document);
 }
 
 // Returns one side of a comparison: a revision, a document, or its text. The default is the current policy.
 Result<std::string> side_of(Services &services, const Body &body, std::string_view key)
 {
-	auto written = body.json_or_none(key);
+	auto written = NW_TRY(body.json_or_none(key));
 	if (!written)
-		return tl::unexpected(written.error());
-	if (!*written)
 		return current_document(services);
-	if (const auto revision = parse_number(**written, any_revision))
+	if (const auto revision = parse_number(*written, any_revision))
 		return document_at(services, *revision);
-	return ((*written)->starts_with('"') ? body.text(key) : std::move(**written))
-		.and_then([&](std::string &&document) {
-			return services.policies.with_defaults(std::move(document));
-		});
+	auto document = NW_TRY(written->starts_with('"') ? body.text(key) : std::move(*written));
+	return services.policies.with_defaults(std::move(document));
 }
 
 Response compare(Services &services, const Call &call)

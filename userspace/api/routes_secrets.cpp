@@ -63,8 +63,7 @@ Result<std::string> secret_content(const Services &services, const Call &call, c
 	Fields fields(call.request.body);
 	fields.required("value", value);
 	fields.optional("hosts", hosts);
-	if (const auto read = fields.result(); !read)
-		return tl::unexpected(read.error());
+	NW_TRY(fields.result());
 	if (is_blank(value) || value.size() > secret_limit_bytes)
 		return fail(ErrorKind::invalid_argument,
 			    text("secret ", name, ": it has 1 to ", secret_limit_bytes, " bytes"));
@@ -97,21 +96,17 @@ Result<state::Operation> secret_change(Services &services, const Call &call, con
 	const std::string &name = call.parameters[0], key = text(records::key::secrets, name);
 	if (!is_plain_name(name))
 		return fail(ErrorKind::invalid_argument, text("the name of a secret has ", plain_name_rule));
-	const auto stored = session.list(records::key::secrets);
-	if (!stored)
-		return tl::unexpected(stored.error());
-	const auto current = std::ranges::find(*stored, key, &state::Record::key);
-	const bool is_there = current != stored->end();
+	const auto stored = NW_TRY(session.list(records::key::secrets));
+	const auto current = std::ranges::find(stored, key, &state::Record::key);
+	const bool is_there = current != stored.end();
 	if (call.request.method == Method::erase)
 		return is_there ? Result<state::Operation>(state::erase(key))
 				: fail(ErrorKind::not_found, text("there is no secret ", name));
-	const auto content = secret_content(services, call, is_there ? &*current : nullptr);
-	if (!content)
-		return tl::unexpected(content.error());
-	if (!is_there && stored->size() >= secret_limit_count)
+	const auto content = NW_TRY(secret_content(services, call, is_there ? &*current : nullptr));
+	if (!is_there && stored.size() >= secret_limit_count)
 		return fail(ErrorKind::conflict,
 			    text("there are ", secret_limit_count, " secrets: delete one first"));
-	return state::put(key, crypto::seal(services.sealing, *content));
+	return state::put(key, crypto::seal(services.sealing, content));
 }
 
 } // namespace

@@ -90,10 +90,8 @@ Result<std::string> account_id(const Call &call)
 // An invalid id (400) and a missing account (404) take precedence over errors in the body.
 Result<Account> account_of(const Identity &identity, const Call &call)
 {
-	const auto id = account_id(call);
-	if (!id)
-		return tl::unexpected(id.error());
-	return identity.account(*id);
+	const auto id = NW_TRY(account_id(call));
+	return identity.account(id);
 }
 
 Result<AccountFields> read_fields(const Call &call)
@@ -104,8 +102,7 @@ Result<AccountFields> read_fields(const Call &call)
 	fields.required("name", read.name);
 	fields.optional("description", read.description);
 	fields.required("role", role, {"readonly", "admin"});
-	if (auto done = fields.result(); !done)
-		return tl::unexpected(std::move(done.error()));
+	NW_TRY(fields.result());
 	read.role = *identity::parse_role(role);
 	return read;
 }
@@ -134,39 +131,30 @@ Response answer_named(const Identity &identity, const Result<Account> &written)
 
 Result<Account> create(Identity &identity, const Call &call, state::Session &session)
 {
-	const auto fields = read_fields(call);
-	if (!fields)
-		return tl::unexpected(fields.error());
-	return identity.create_account(*fields, session);
+	const auto fields = NW_TRY(read_fields(call));
+	return identity.create_account(fields, session);
 }
 
 Result<Account> update(Identity &identity, const Call &call, state::Session &session)
 {
-	const auto id = account_id(call);
-	if (!id)
-		return tl::unexpected(id.error());
+	const auto id = NW_TRY(account_id(call));
 	const auto fields = read_fields(call);
 	if (fields)
-		return identity.update_account(*id, *fields, session);
-	if (auto account = identity.account(*id); !account) // a missing account is reported first
-		return account;
+		return identity.update_account(id, *fields, session);
+	NW_TRY(identity.account(id)); // a missing account is reported first
 	return tl::unexpected(fields.error());
 }
 
 Result<Account> update_by_name(Identity &identity, const Call &call, state::Session &session)
 {
-	const auto fields = read_fields(call);
-	if (!fields)
-		return tl::unexpected(fields.error());
-	return identity.update_account_by_name(*fields, session);
+	const auto fields = NW_TRY(read_fields(call));
+	return identity.update_account_by_name(fields, session);
 }
 
 Result<> disable(Identity &identity, const Call &call, state::Session &session)
 {
-	const auto id = account_id(call);
-	if (!id)
-		return tl::unexpected(id.error());
-	return identity.disable_account(*id, session);
+	const auto id = NW_TRY(account_id(call));
+	return identity.disable_account(id, session);
 }
 
 // An event does not change the token's record. This runs the same check as a request with the token.
@@ -204,10 +192,8 @@ Response list_tokens(const Services &services, const Call &call)
 
 Result<identity::MintedToken> mint(Identity &identity, const Call &call, state::Session &session)
 {
-	const auto account = account_of(identity, call);
-	if (!account)
-		return tl::unexpected(account.error());
-	if (!account->enabled)
+	const auto account = NW_TRY(account_of(identity, call));
+	if (!account.enabled)
 		return fail(ErrorKind::invalid_argument, "service account disabled");
 	identity::TokenRequest request;
 	std::string role;
@@ -216,21 +202,18 @@ Result<identity::MintedToken> mint(Identity &identity, const Call &call, state::
 	fields.optional("ttl", request.ttl);
 	fields.optional("eternal", request.eternal);
 	fields.optional("role", role, {"readonly", "admin"});
-	if (auto done = fields.result(); !done)
-		return tl::unexpected(std::move(done.error()));
+	NW_TRY(fields.result());
 	request.role = identity::parse_role(role);
-	return identity.mint_token(account->id, request, session);
+	return identity.mint_token(account.id, request, session);
 }
 
 Result<> revoke(Identity &identity, const Call &call, state::Session &session)
 {
-	const auto account = account_id(call);
-	if (!account)
-		return tl::unexpected(account.error());
+	const auto account = NW_TRY(account_id(call));
 	const auto token = parse_uuid(call.parameters.at(1));
 	if (!token)
 		return fail(ErrorKind::invalid_argument, "invalid token id");
-	return identity.revoke_token(*account, *token, session);
+	return identity.revoke_token(account, *token, session);
 }
 
 void add_account_routes(Routes &routes, Identity &identity)

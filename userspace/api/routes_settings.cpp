@@ -54,21 +54,17 @@ Result<ThreatIntel> change_threat_intel(Document &document, const Call &call, st
 {
 	ThreatIntel after;
 	const auto patch = [&](const std::optional<std::string> &current) -> Result<std::string> {
-		auto before = current ? threat_intel_of(*current) : ThreatIntel{};
-		if (!before)
-			return tl::unexpected(before.error());
-		after = std::move(*before);
+		auto before = NW_TRY(current ? threat_intel_of(*current) : ThreatIntel{});
+		after = std::move(before);
 		after.is_set = true;
 		Fields fields(call.request.body);
 		fields.optional("enabled", after.is_enabled);
 		fields.optional("alert_threshold", after.alert_threshold,
 				{"low", "medium", "high", "critical"});
-		if (const auto read = fields.result(); !read)
-			return tl::unexpected(read.error());
+		NW_TRY(fields.result());
 		return record_of(after);
 	};
-	if (const auto changed = document.change(session, patch); !changed)
-		return tl::unexpected(changed.error());
+	NW_TRY(document.change(session, patch));
 	return after;
 }
 

@@ -67,9 +67,9 @@ Result<> Daemon::run()
 
 Result<> Daemon::start()
 {
-	return registry_->start(Phase::enforce).and_then([this] { return open_records(); }).and_then([this] {
-		return context_.startup.is_quarantined ? Result<>() : registry_->start(Phase::serve);
-	});
+	NW_TRY(registry_->start(Phase::enforce));
+	NW_TRY(open_records());
+	return context_.startup.is_quarantined ? Result<>() : registry_->start(Phase::serve);
 }
 
 // Retries transient errors. A corrupt store ends the start, but the process keeps enforcing the last policy.

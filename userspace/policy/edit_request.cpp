@@ -71,27 +71,23 @@ Result<Node> tree_of(std::string_view written, const RuleRequest &request)
 
 Result<AcceptedEdit> accept_edit(const model::Policy &policy, const RuleRequest &request)
 {
-	const auto places = places_of(policy, request);
-	if (!places)
-		return tl::unexpected(places.error());
+	const auto places = NW_TRY(places_of(policy, request));
 	if (!request.text)
-		return AcceptedEdit{{*places, {}}, {}};
-	const auto tree = tree_of(*request.text, request);
-	if (!tree)
-		return tl::unexpected(tree.error());
-	Reading reading(*tree, request.writer);
+		return AcceptedEdit{{places, {}}, {}};
+	const auto tree = NW_TRY(tree_of(*request.text, request));
+	Reading reading(tree, request.writer);
 	const Path top;
 	const model::Rule rule =
-		read_rule(reading, *tree, top, 0, {model::Mode::enforce, policy.binds_strictly.is_so});
+		read_rule(reading, tree, top, 0, {model::Mode::enforce, policy.binds_strictly.is_so});
 	if (rule.id != request.rule)
 		reading.fail("E_RULE_ID", {top, "id"},
 			     text(quoted(rule.id), " is not ", quoted(request.rule),
 				  ", the rule that is written"));
-	refuse_misleading_rule(reading, top, *tree, rule);
+	refuse_misleading_rule(reading, top, tree, rule);
 	if (reading.failed())
 		return tl::unexpected(reading.error());
 	review_rule(reading, top, rule);
-	AcceptedEdit accepted{{*places, materialised_rule(*tree)}, reading.take_warnings()};
+	AcceptedEdit accepted{{places, materialised_rule(tree)}, reading.take_warnings()};
 	// Check the rule at the nesting depth that it will have in the document.
 	if (const auto again = read_json(text("[[[[", accepted.edit.rule, "]]]]")); !again)
 		return fail(ErrorKind::invalid_argument,
@@ -109,11 +105,9 @@ Result<RuleChange> read_change(const model::Policy &policy, const RuleEdit &edit
 		return fail(ErrorKind::corrupt, "the edit refers to a position that is not in the policy");
 	if (!to)
 		return RuleChange{edit.places, {}};
-	const auto tree = read_json(edit.rule);
-	if (!tree)
-		return tl::unexpected(tree.error());
-	Reading reading(*tree, Writer::record);
-	model::Rule rule = read_rule(reading, *tree, Path(), *to, {group->mode, policy.binds_strictly.is_so});
+	const auto tree = NW_TRY(read_json(edit.rule));
+	Reading reading(tree, Writer::record);
+	model::Rule rule = read_rule(reading, tree, Path(), *to, {group->mode, policy.binds_strictly.is_so});
 	if (reading.failed())
 		return tl::unexpected(reading.error());
 	return RuleChange{edit.places, std::move(rule)};

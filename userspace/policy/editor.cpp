@@ -65,8 +65,7 @@ Result<Entries> entries_of(const model::SourceGroup &group, const RuleChange &ch
 	alone.source_groups[0].takes_any_resolver = group.takes_any_resolver;
 	if (has_tunnels) // This rule replaces those of the policy that name ESP or GRE.
 		alone.source_groups[0].rules.push_back({.match = {.protocol = IPPROTO_ESP}});
-	if (const auto compilable = check_compilable(alone); !compilable)
-		return tl::unexpected(compilable.error());
+	NW_TRY(check_compilable(alone));
 	if (!families.destination.fits(change.rule.match.destinations))
 		return needs_compiler("other ranges of IPv6");
 	Work work;
@@ -167,21 +166,19 @@ Result<Editor::Step> Editor::after(const model::Policy &policy, const RuleChange
 	if (!others_keep_order(group, change.places))
 		return needs_compiler("another order");
 	const auto coming =
-		entries_of(group, change, base_.classifier().entries.families, gateway.has_tunnels);
-	if (!coming)
-		return tl::unexpected(coming.error());
+		NW_TRY(entries_of(group, change, base_.classifier().entries.families, gateway.has_tunnels));
 
 	const auto draft =
 		draft_ ? std::make_shared<Draft>(*draft_) : std::make_shared<Draft>(base_.classifier());
 	auto [gone, index] = reposition_rules(*draft, policy, change, gateway.has_tunnels);
 	index -= gone && *gone < index ? 1 : 0;
-	if (gone == index && !coming->entries.empty()) {
-		draft->replace(index, coming->entries.front(), *coming);
+	if (gone == index && !coming.entries.empty()) {
+		draft->replace(index, coming.entries.front(), coming);
 	} else {
 		if (gone)
 			draft->erase(*gone);
-		for (const Entry &entry : coming->entries)
-			draft->insert(index, entry, *coming);
+		for (const Entry &entry : coming.entries)
+			draft->insert(index, entry, coming);
 	}
 	const auto tables = std::make_shared<CompiledPolicy::Tables>(compiled_.tables().names_alone());
 	tables->hosts = base_.tables().hosts;
@@ -190,11 +187,9 @@ Result<Editor::Step> Editor::after(const model::Policy &policy, const RuleChange
 	budget.nodes -= std::min(budget.nodes,
 				 node_count_of(tables->hosts) +
 					 node_count_of(gateway, tables->has_rejects ? budget.decisions : 0));
-	auto classifier = draft->compile(budget);
-	if (!classifier)
-		return tl::unexpected(classifier.error());
+	auto classifier = NW_TRY(draft->compile(budget));
 
-	tables->classifier = std::move(*classifier);
+	tables->classifier = std::move(classifier);
 	if (!old || change.places.from != change.places.to || old->id != change.rule.id ||
 	    old->rejects != change.rule.rejects)
 		tables->edits.push_back({change.places, change.rule.id, change.rule.rejects});
@@ -205,7 +200,7 @@ Result<Editor::Step> Editor::after(const model::Policy &policy, const RuleChange
 	Step step{.editor = *this,
 		  .keeps_names = !affects_names(old) && !affects_names(rule),
 		  .is_unreached = rule && selects_packets(rule->match) &&
-				  (coming->entries.empty() || draft->is_hidden(index, tables->classifier))};
+				  (coming.entries.empty() || draft->is_hidden(index, tables->classifier))};
 	step.editor.compiled_ = CompiledPolicy(tables);
 	step.editor.draft_ = draft;
 	return step;

@@ -155,10 +155,8 @@ Result<std::string> parse_secret_host(std::string_view written)
 	auto entry = hosts::parse_entry(written);
 	if (!entry || (!is_wildcard_entry(*entry) && *entry != hosts::every_name))
 		return entry;
-	const auto warning = hosts::check_scope(*entry);
-	if (!warning)
-		return tl::unexpected(warning.error());
-	if (!warning->empty() || hosts::parent_of(hosts::domain_of(*entry)).empty())
+	const auto warning = NW_TRY(hosts::check_scope(*entry));
+	if (!warning.empty() || hosts::parent_of(hosts::domain_of(*entry)).empty())
 		return fail(ErrorKind::invalid_argument,
 			    text(quoted(*entry), " would send the secret to the servers of many owners: list "
 						 "their names"));

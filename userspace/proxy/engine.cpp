@@ -67,10 +67,8 @@ Engine::~Engine() = default;
 
 Result<> Engine::configure(const Settings &settings)
 {
-	auto configuration = Configuration::of(settings);
-	if (!configuration)
-		return tl::unexpected(configuration.error());
-	workers_->shared.set_configuration(std::move(*configuration));
+	auto configuration = NW_TRY(Configuration::of(settings));
+	workers_->shared.set_configuration(std::move(configuration));
 	return {};
 }
 

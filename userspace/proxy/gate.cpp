@@ -97,12 +97,10 @@ Result<> Gate::connect(const Configuration &configuration, bool needs_tunnel)
 	const FlowRule rule{.generation = selected_->generation,
 			    .rule = last_decision_.rule,
 			    .group = last_decision_.group};
-	auto flow = worker_.shared.flows.admit(packet_, rule, egress->source.value_or(Address()),
-					       hop->endpoint, settings);
-	if (!flow)
-		return tl::unexpected(flow.error());
-	(*flow)->name_server(connection().name);
-	return server_.connect(std::move(*hop), *egress, settings, worker_.shared.flows, std::move(*flow));
+	auto flow = NW_TRY(worker_.shared.flows.admit(packet_, rule, egress->source.value_or(Address()),
+						      hop->endpoint, settings));
+	flow->name_server(connection().name);
+	return server_.connect(std::move(*hop), *egress, settings, worker_.shared.flows, std::move(flow));
 }
 
 void Gate::set_destination(const Endpoint &destination, std::string resolved_name)

@@ -107,9 +107,8 @@ private:
 Result<> TlsDirectory::set_aside(const std::string &path, const char *suffix, std::string_view why)
 {
 	log::warning(text("http tls: ", path, ": ", why, ": set aside as ", suffix, ", and created again"));
-	return files_.rename(path, path + suffix).and_then([&] {
-		return files_.sync_directory(directory_of(path));
-	});
+	NW_TRY(files_.rename(path, path + suffix));
+	return files_.sync_directory(directory_of(path));
 }
 
 // A truncated file is unusable. If the operator configured its path, the operator must fix it.
@@ -122,8 +121,7 @@ Result<std::optional<std::string>> TlsDirectory::read_whole(const std::string &p
 		return fail(ErrorKind::corrupt,
 			    text("http tls: ", path,
 				 ": empty or cut off: put the whole file there, or remove it"));
-	if (auto aside = set_aside(path, ".damaged", "empty or cut off, as after a crash"); !aside)
-		return tl::unexpected(std::move(aside.error()));
+	NW_TRY(set_aside(path, ".damaged", "empty or cut off, as after a crash"));
 	return std::nullopt;
 }
 
@@ -135,32 +133,29 @@ Result<> TlsDirectory::certify(const std::string &key, const crypto::Certificate
 			    "http tls: no address or name for the certificate: set http.tls_san");
 	const auto old = before ? std::optional(before->leaf.validity) : std::nullopt;
 	// A CA whose key is lost is kept until its leaf expires, because clients trust it.
-	const auto ca = ca_.find_or_create(old && options_.now_s >= old->until_s);
-	if (!ca)
-		return tl::unexpected(ca.error());
+	const auto ca = NW_TRY(ca_.find_or_create(old && options_.now_s >= old->until_s));
 	const auto leaf =
-		crypto::certify_server(*ca, key, leaf_name, names, leaf_validity(options_.now_s, old));
+		crypto::certify_server(ca, key, leaf_name, names, leaf_validity(options_.now_s, old));
 	if (!leaf)
 		return fail(leaf.error().kind, text("http tls: ", leaf.error().what));
-	return write_whole(files_, material_.certificate_path, *leaf, public_mode).and_then([&] {
-		return ca_.publish(ca->certificate_pem);
-	});
+	NW_TRY(write_whole(files_, material_.certificate_path, *leaf, public_mode));
+	return ca_.publish(ca.certificate_pem);
 }
 
 // Reuses an existing key, because an operator may install a certificate for it later.
 Result<> TlsDirectory::begin(std::optional<std::string> key)
 {
 	if (key && !crypto::public_key_of(*key)) {
-		if (auto aside = set_aside(material_.key_path, ".orphan", "no key that can be used"); !aside)
-			return aside;
+		NW_TRY(set_aside(material_.key_path, ".orphan", "no key that can be used"));
 		key.reset();
 	}
-	if (key)
-		return set_mode(material_.key_path, secret_mode).and_then([&] { return certify(*key); });
+	if (key) {
+		NW_TRY(set_mode(material_.key_path, secret_mode));
+		return certify(*key);
+	}
 	const std::string made = crypto::generate_private_key(crypto::KeyType::p256);
-	return write_whole(files_, material_.key_path, made, secret_mode).and_then([&] {
-		return certify(made);
-	});
+	NW_TRY(write_whole(files_, material_.key_path, made, secret_mode));
+	return certify(made);
 }
 
 // Renews the leaf if it is due, if its names or key differ, or if the store has another CA. The CA changes
@@ -196,20 +191,16 @@ Result<> TlsDirectory::keep_operators(const std::string &certificate)
 		log::warning(text("http tls: ", material_.certificate_path, ": expires ",
 				  format_time_s(*end_s),
 				  ": install the next one, or remove it and its key for one of neuwerkd's"));
-	const auto ca = ca_.certificate();
-	if (!ca)
-		return tl::unexpected(ca.error());
-	if (!*ca) {
+	const auto ca = NW_TRY(ca_.certificate());
+	if (!ca) {
 		if (const auto imported = ca_.import(); !imported)
 			log::warning(imported.error().what); // the listener does not need it
 		return {};
 	}
-	const auto published = read_if_there(files_, material_.ca_path);
+	const auto published = NW_TRY(read_if_there(files_, material_.ca_path));
 	if (!published)
-		return tl::unexpected(published.error());
-	if (!*published)
-		return ca_.publish(**ca);
-	if (*published != *ca)
+		return ca_.publish(*ca);
+	if (published != ca)
 		log::warning(text(
 			"http tls: ", material_.ca_path,
 			": differs from the CA in the store; clients that trust only the stored CA reject ",
@@ -220,25 +211,20 @@ Result<> TlsDirectory::keep_operators(const std::string &certificate)
 
 Result<TlsMaterial> TlsDirectory::prepare()
 {
-	if (auto made = make_directories(options_.directory); !made)
-		return tl::unexpected(std::move(made.error()));
-	auto certificate = read_whole(material_.certificate_path);
-	if (!certificate)
-		return tl::unexpected(certificate.error());
-	auto key = read_whole(material_.key_path);
-	if (!key)
-		return tl::unexpected(key.error());
+	NW_TRY(make_directories(options_.directory));
+	auto certificate = NW_TRY(read_whole(material_.certificate_path));
+	auto key = NW_TRY(read_whole(material_.key_path));
 	Result<> done;
-	if (*certificate && !*key) {
+	if (certificate && !key) {
 		done = set_aside(material_.certificate_path, ".orphan", "its key is missing");
-		certificate->reset();
+		certificate.reset();
 	}
-	if (done && !*certificate)
-		done = begin(std::move(*key));
+	if (done && !certificate)
+		done = begin(std::move(key));
 	else if (done)
 		done = set_mode(material_.key_path, secret_mode);
-	if (done && *certificate && !is_own_leaf(**certificate))
-		done = keep_operators(**certificate);
+	if (done && certificate && !is_own_leaf(*certificate))
+		done = keep_operators(*certificate);
 	if (!done)
 		return tl::unexpected(done.error());
 	// The existing certificate stays in use until it can be renewed.

@@ -48,11 +48,9 @@ Result<std::optional<Number>> number_of(const Call &call, std::string_view key)
 // Parses 64 bits and clamps, so that a very large limit means the maximum.
 Result<std::uint32_t> limit_of(const Call &call, std::uint32_t otherwise, std::uint32_t max)
 {
-	const auto limit = number_of<std::uint64_t>(call, "limit");
-	if (!limit)
-		return tl::unexpected(limit.error());
+	const auto limit = NW_TRY(number_of<std::uint64_t>(call, "limit"));
 	return static_cast<std::uint32_t>(
-		std::clamp<std::uint64_t>(limit->value_or(otherwise), 1, std::uint64_t{max}));
+		std::clamp<std::uint64_t>(limit.value_or(otherwise), 1, std::uint64_t{max}));
 }
 
 tl::unexpected<Error> refused(std::string_view key, std::string_view value, std::string_view why)
@@ -121,10 +119,7 @@ Result<FindingFilter> finding_filter(const Call &call)
 			return tl::unexpected(time->error());
 	filter.since_s = *since;
 	filter.until_s = *until;
-	const auto limit = finding_limit(call);
-	if (!limit)
-		return tl::unexpected(limit.error());
-	filter.limit = *limit;
+	filter.limit = NW_TRY(finding_limit(call));
 	filter.is_fresh = call.query_value("fresh") == "true";
 	for (const std::string &value : filled_values(call, "host")) {
 		const auto entry = hosts::parse_entry(value);
@@ -132,9 +127,9 @@ Result<FindingFilter> finding_filter(const Call &call)
 			return refused("host", value, entry.error().what);
 		filter.names.push_back(*entry);
 	}
-	return read_networks(call, "src_cidr", filter.sources)
-		.and_then([&] { return read_ports(call, "dst_port", filter.ports); })
-		.map([&] { return filter; });
+	NW_TRY(read_networks(call, "src_cidr", filter.sources));
+	NW_TRY(read_ports(call, "dst_port", filter.ports));
+	return filter;
 }
 
 Result<std::uint32_t> finding_limit(const Call &call)
@@ -144,15 +139,10 @@ Result<std::uint32_t> finding_limit(const Call &call)
 
 Result<FlowFilter> flow_filter(const Call &call)
 {
-	const auto limit = limit_of(call, flow_limit_default, flow_limit_max);
-	if (!limit)
-		return tl::unexpected(limit.error());
-	FlowFilter filter{.limit = *limit};
-	if (const auto read = read_networks(call, "address", filter.networks).and_then([&] {
-		    return read_ports(call, "port", filter.ports);
-	    });
-	    !read)
-		return tl::unexpected(read.error());
+	const auto limit = NW_TRY(limit_of(call, flow_limit_default, flow_limit_max));
+	FlowFilter filter{.limit = limit};
+	NW_TRY(read_networks(call, "address", filter.networks));
+	NW_TRY(read_ports(call, "port", filter.ports));
 	for (const std::string &value : filled_values(call, "proto")) {
 		const auto protocol = parse_protocol(value);
 		if (!protocol)

@@ -196,13 +196,6 @@ bool is_safe_to_call(const Url &url)
 	return url.host == "localhost" || url.host == "::1" || (address && address->is_loopback());
 }
 
-std::string escape_query_value(std::string_view value)
-{
-	const std::unique_ptr<char, Cleanup> escaped(
-		curl_easy_escape(nullptr, std::string(value).c_str(), static_cast<int>(value.size())));
-	return escaped ? escaped.get() : "";
-}
-
 std::optional<std::int64_t> parse_http_date_s(const std::string &written)
 {
 	const std::int64_t time_s = curl_getdate(written.c_str(), nullptr);

@@ -46,9 +46,6 @@ struct OutboundResponse {
 	std::int64_t retry_after_s = 0;
 };
 
-// Percent-encodes the value of a query parameter.
-[[nodiscard]] std::string escape_query_value(std::string_view value);
-
 // Fails with unavailable and the transport's reason.
 [[nodiscard]] Result<OutboundResponse> fetch(const OutboundRequest &request);
 

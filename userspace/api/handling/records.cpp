@@ -10,15 +10,11 @@ namespace neuwerk::api {
 Result<> rewrite(state::Session &session, const std::string &key, const Change &change)
 {
 	const auto attempt = [&]() -> Result<std::optional<bool>> {
-		const auto current = session.get(key);
-		if (!current)
-			return tl::unexpected(current.error());
-		const std::uint64_t revision = *current ? (*current)->revision : 0;
-		auto next = change(*current ? std::optional((*current)->value) : std::nullopt);
-		if (!next)
-			return tl::unexpected(next.error());
+		const auto current = NW_TRY(session.get(key));
+		const std::uint64_t revision = current ? current->revision : 0;
+		auto next = NW_TRY(change(current ? std::optional(current->value) : std::nullopt));
 		return state::unless_lost(
-			session.write({state::require(key, revision), state::put(key, std::move(*next))}),
+			session.write({state::require(key, revision), state::put(key, std::move(next))}),
 			true);
 	};
 	return state::until_done(text("record ", key), attempt);
@@ -28,12 +24,10 @@ Document::Document(state::Store &store, std::string key) : store_(store), key_(s
 
 Result<std::optional<std::string>> Document::read() const
 {
-	auto record = store_.get(key_);
+	auto record = NW_TRY(store_.get(key_));
 	if (!record)
-		return tl::unexpected(record.error());
-	if (!*record)
 		return std::optional<std::string>();
-	return std::optional(std::move((*record)->value));
+	return std::optional(std::move(record->value));
 }
 
 Result<> Document::change(state::Session &session, const Change &change)

@@ -14,12 +14,10 @@ namespace json = boost::json;
 
 Result<PerformanceMode> read_performance_mode(const state::Store &store)
 {
-	const auto record = store.get(records::key::performance_mode);
+	const auto record = NW_TRY(store.get(records::key::performance_mode));
 	if (!record)
-		return tl::unexpected(record.error());
-	if (!*record)
 		return PerformanceMode{};
-	const std::string &value = (*record)->value;
+	const std::string &value = record->value;
 	if (value != "0" && value != "1")
 		return tl::unexpected(records::damaged(records::key::performance_mode, "neither 0 nor 1"));
 	return PerformanceMode{.is_enabled = value == "1", .is_set = true};
@@ -59,12 +57,10 @@ Result<ThreatIntel> threat_intel_of(std::string_view record)
 
 Result<ThreatIntel> read_threat_intel(const state::Store &store)
 {
-	const auto record = store.get(records::key::threat_intel);
+	const auto record = NW_TRY(store.get(records::key::threat_intel));
 	if (!record)
-		return tl::unexpected(record.error());
-	if (!*record)
 		return ThreatIntel{};
-	return threat_intel_of((*record)->value);
+	return threat_intel_of(record->value);
 }
 
 std::string record_of(const ThreatIntel &settings)

@@ -67,8 +67,7 @@ Result<> each_value(const Call &call, std::string_view key, const Read &read)
 		const std::string_view value = trimmed(raw);
 		if (value.empty())
 			continue;
-		if (auto done = read(value); !done)
-			return done;
+		NW_TRY(read(value));
 	}
 	return {};
 }
@@ -79,10 +78,8 @@ Result<> collect(const Call &call, std::string_view key,
 		 std::vector<Value> &into)
 {
 	return each_value(call, key, [&](std::string_view value) -> Result<> {
-		const auto one = read(key, value);
-		if (!one)
-			return tl::unexpected(one.error());
-		into.push_back(*one);
+		const auto one = NW_TRY(read(key, value));
+		into.push_back(one);
 		return {};
 	});
 }

@@ -28,11 +28,9 @@ Result<> CertificateWatch::read()
 {
 	const std::lock_guard reading(reading_);
 	read_ = content();
-	auto context = make_tls_context(certificate_path_, key_path_);
-	if (!context)
-		return tl::unexpected(std::move(context.error()));
+	auto context = NW_TRY(make_tls_context(certificate_path_, key_path_));
 	const std::lock_guard lock(mutex_);
-	current_ = std::move(*context);
+	current_ = std::move(context);
 	return {};
 }
 

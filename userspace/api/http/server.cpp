@@ -157,14 +157,12 @@ Result<std::unique_ptr<Server>> Server::start(const ServerOptions &options, Rout
 {
 	auto state = std::make_unique<State>(options, std::move(routes), std::move(authenticate));
 	const bool has_https = options.bind && !options.is_plain;
-	if (auto read = has_https ? state->certificate.read() : Result<>(); !read)
-		return tl::unexpected(std::move(read.error()));
+	NW_TRY(has_https ? state->certificate.read() : Result<>());
 	std::function<TlsContext()> tls;
 	if (has_https)
 		tls = [raw = state.get()] { return raw->certificate.current(); };
 	state->listeners = std::make_unique<Listeners>(state->host, state->loops, std::move(tls));
-	if (auto opened = state->listeners->open(options.bind, options.unix_socket); !opened)
-		return tl::unexpected(opened.error());
+	NW_TRY(state->listeners->open(options.bind, options.unix_socket));
 	for (const auto &loop : state->loops) {
 		state->guards.push_back(asio::make_work_guard(loop->context));
 		state->threads.emplace_back([raw = loop.get()] { raw->context.run(); });

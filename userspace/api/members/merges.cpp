@@ -26,10 +26,8 @@ public:
 	{
 		std::vector<observe::Finding> read;
 		for (const json::value &item : items) {
-			auto finding = observe::finding_of_json(json::serialize(item));
-			if (!finding)
-				return tl::unexpected(finding.error());
-			read.push_back(std::move(*finding));
+			auto finding = NW_TRY(observe::finding_of_json(json::serialize(item)));
+			read.push_back(std::move(finding));
 		}
 		for (observe::Finding &finding : read) {
 			const auto [place, is_new] =

@@ -21,10 +21,8 @@ Result<std::vector<NodeReport>> collect_reports(Services &services, const Call &
 	if (wants_only_this_node(call))
 		return nodes;
 	for (const auto &peers : services.peers) {
-		auto collected = peers->collect(call, report);
-		if (!collected)
-			return collected;
-		std::ranges::move(*collected, std::back_inserter(nodes));
+		auto collected = NW_TRY(peers->collect(call, report));
+		std::ranges::move(collected, std::back_inserter(nodes));
 	}
 	return nodes;
 }

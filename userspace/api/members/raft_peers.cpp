@@ -69,16 +69,14 @@ std::vector<std::string> RaftPeers::members_called(const std::string &name, cons
 Result<std::optional<Response>> RaftPeers::send_to(const std::string &name, const Call &call,
 						   const PassedRequest &request)
 {
-	const auto state = cluster_.state();
-	if (!state)
-		return tl::unexpected(state.error());
-	const auto ids = members_called(name, call, *state);
+	const auto state = NW_TRY(cluster_.state());
+	const auto ids = members_called(name, call, state);
 	if (ids.empty())
 		return Peers::send_to(name, call, request);
 	if (ids.size() > 1)
 		return error_response(409, text("node: ", ids.size(), " members match '", printable(name),
 						"': use the node id"));
-	if (ids[0] == state->self)
+	if (ids[0] == state.self)
 		return std::nullopt;
 	auto response = cluster_.pass(ids[0], request);
 	if (!response)

@@ -88,19 +88,14 @@ bool is_issued_by(const CaCertificate &certificate, const CaCertificate &issuer)
 Result<std::string> issue_intermediate(const Issued &ca, std::string_view public_key,
 				       std::string_view common_name, Validity validity)
 {
-	const auto pair = ca_pair_of(ca.certificate_pem, ca.key_pem);
-	if (!pair)
-		return tl::unexpected(pair.error());
+	const auto pair = NW_TRY(ca_pair_of(ca.certificate_pem, ca.key_pem));
 	const unsigned char *at = bytes_of(public_key);
 	const PkeyPtr key(d2i_PUBKEY(nullptr, &at, static_cast<long>(public_key.size())));
 	if (!key)
 		return fail(ErrorKind::invalid_argument, text("public key: DER: ", last_reason()));
-	const auto begun = begin_certificate(validity, key.get());
-	if (!begun)
-		return tl::unexpected(begun.error());
-	X509 *certificate = begun->get(), *issuer = pair->certificate.get();
-	if (const auto named = add_to_subject(certificate, NID_commonName, common_name); !named)
-		return tl::unexpected(named.error());
+	const auto begun = NW_TRY(begin_certificate(validity, key.get()));
+	X509 *certificate = begun.get(), *issuer = pair.certificate.get();
+	NW_TRY(add_to_subject(certificate, NID_commonName, common_name));
 	must(X509_set_issuer_name(certificate, X509_get_subject_name(issuer)), "X509_set_issuer_name");
 	add_extension(certificate, issuer, NID_basic_constraints, "critical,CA:TRUE,pathlen:0");
 	add_extension(certificate, issuer, NID_key_usage, "critical,keyCertSign");
@@ -108,7 +103,7 @@ Result<std::string> issue_intermediate(const Issued &ca, std::string_view public
 	add_extension(certificate, issuer, NID_subject_key_identifier, "hash");
 	if (X509_get0_subject_key_id(issuer))
 		add_extension(certificate, issuer, NID_authority_key_identifier, "keyid:always");
-	return finish_certificate(certificate, pair->key.get());
+	return finish_certificate(certificate, pair.key.get());
 }
 
 } // namespace neuwerk::crypto

@@ -131,12 +131,10 @@ template <typename Convert>
 auto with_value(const Body::Tree &tree, std::string_view key, Convert convert)
 	-> std::invoke_result_t<Convert, std::string_view>
 {
-	const auto raw = find(tree, key);
+	const auto raw = NW_TRY(find(tree, key));
 	if (!raw)
-		return tl::unexpected(raw.error());
-	if (!*raw)
 		return std::nullopt;
-	return convert(**raw);
+	return convert(*raw);
 }
 
 template <typename T>

@@ -169,11 +169,10 @@ Result<int> dump_matching(const Request &request, const OnMessage &on_message, c
 Result<bool> change(const Request &request, std::initializer_list<int> tolerated, const char *action,
 		    const std::string &object)
 {
-	return ask(request).and_then([&](int error) -> Result<bool> {
-		if (error != 0 && std::ranges::count(tolerated, error) == 0)
-			return tl::unexpected(system_error(action, object, error));
-		return error == 0;
-	});
+	const auto error = NW_TRY(ask(request));
+	if (error != 0 && std::ranges::count(tolerated, error) == 0)
+		return tl::unexpected(system_error(action, object, error));
+	return error == 0;
 }
 
 } // namespace neuwerk::netlink

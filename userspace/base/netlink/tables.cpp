@@ -25,14 +25,12 @@ Result<std::vector<Entry>> list(const Request &request, const std::string &name,
 {
 	for (int retries = 0;; retries++) {
 		std::vector<Entry> entries;
-		const auto error =
-			dump_matching(request, [&](const Message &message) { parse(message, entries); });
-		if (!error)
-			return tl::unexpected(error.error());
-		if (*error == 0 || *error == ENODEV)
+		const auto error = NW_TRY(
+			dump_matching(request, [&](const Message &message) { parse(message, entries); }));
+		if (error == 0 || error == ENODEV)
 			return entries;
-		if (*error != EINTR || retries == dump_retry_limit_count)
-			return tl::unexpected(system_error("netlink", name, *error));
+		if (error != EINTR || retries == dump_retry_limit_count)
+			return tl::unexpected(system_error("netlink", name, error));
 	}
 }
 

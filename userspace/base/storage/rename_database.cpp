@@ -22,8 +22,7 @@ Result<std::string> set_aside(const std::string &path, std::int64_t now_ms)
 		if (auto moved = files.rename(path + part, aside + part);
 		    !moved && moved.error().kind != ErrorKind::not_found)
 			return tl::unexpected(moved.error());
-	if (auto synced = files.sync_directory(directory_of(path)); !synced)
-		return tl::unexpected(synced.error());
+	NW_TRY(files.sync_directory(directory_of(path)));
 	return aside;
 }
 

@@ -30,8 +30,7 @@ public:
 			for (const std::string &path :
 			     {insertion.owner, list_path(insertion), item_path(insertion)})
 				nodes_[path];
-		if (const auto read = find_nodes(path_depth_count); !read)
-			return tl::unexpected(read.error());
+		NW_TRY(find_nodes(path_depth_count));
 		// Where a nested list ends together with its parent, its items must come first.
 		std::vector<Insertion> ordered = insertions;
 		std::ranges::stable_sort(ordered, std::greater(),
@@ -51,8 +50,7 @@ public:
 		};
 		for (const KeyEdit &edit : edits)
 			nodes_[path_of(edit)];
-		if (const auto read = find_nodes(shallow_depth_count); !read)
-			return tl::unexpected(read.error());
+		NW_TRY(find_nodes(shallow_depth_count));
 		for (const KeyEdit &edit : edits) {
 			const auto &node = nodes_[path_of(edit)];
 			if (!node || (edit.old_key.empty() && node->type != Event::Type::mapping))

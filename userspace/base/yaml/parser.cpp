@@ -56,8 +56,7 @@ public:
 			if (!yaml_parser_parse(&parser_, &event_))
 				return fail(ErrorKind::invalid_argument, syntax_error());
 		} while (event_.type == YAML_STREAM_START_EVENT || event_.type == YAML_DOCUMENT_END_EVENT);
-		if (const auto counted = count_towards_limits(); !counted)
-			return tl::unexpected(counted.error());
+		NW_TRY(count_towards_limits());
 		return translated();
 	}
 

@@ -77,17 +77,15 @@ Result<> visit_paths(Parser &parser, std::size_t depth, const std::function<void
 	using enum Event::Type;
 	PathTracker tracker(depth, visit);
 	while (tracker.open_count() <= tree_depth_limit_count) {
-		const auto event = parser.next();
-		if (!event)
-			return tl::unexpected(event.error());
-		if (event->type == stream_end)
+		const auto event = NW_TRY(parser.next());
+		if (event.type == stream_end)
 			return {};
-		if (event->type == document)
+		if (event.type == document)
 			continue;
-		if (event->type != collection_end)
-			tracker.begin(*event);
-		if (event->type != sequence && event->type != mapping)
-			tracker.end(event->mark);
+		if (event.type != collection_end)
+			tracker.begin(event);
+		if (event.type != sequence && event.type != mapping)
+			tracker.end(event.mark);
 		if (tracker.open_count() == 0)
 			return {};
 	}

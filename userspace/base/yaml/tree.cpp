@@ -28,8 +28,7 @@ public:
 		if (first.type == Event::Type::alias)
 			return alias(first, depth);
 		const bool is_scalar = first.type == Event::Type::scalar;
-		if (const auto fits = charge(first.mark, 1, is_scalar ? depth : depth + 1); !fits)
-			return tl::unexpected(fits.error());
+		NW_TRY(charge(first.mark, 1, is_scalar ? depth : depth + 1));
 		const std::string anchor(first.anchor);
 		if (!anchor.empty())
 			anchors_[anchor] = {};
@@ -63,18 +62,14 @@ private:
 			Value{is_mapping ? Value::Kind::mapping : Value::Kind::sequence, line_of(first)});
 		Composed whole{value, 1, 1};
 		for (;;) {
-			const auto event = parser_.next();
-			if (!event)
-				return tl::unexpected(event.error());
-			if (event->type == Event::Type::collection_end)
+			const auto event = NW_TRY(parser_.next());
+			if (event.type == Event::Type::collection_end)
 				return whole;
-			auto child = compose(*event, depth + 1);
-			if (!child)
-				return child;
-			whole.value_count += child->value_count;
-			whole.height = std::max(whole.height, child->height + 1);
+			auto child = NW_TRY(compose(event, depth + 1));
+			whole.value_count += child.value_count;
+			whole.height = std::max(whole.height, child.height + 1);
 			const bool is_key = is_mapping && value->keys.size() == value->items.size();
-			(is_key ? value->keys : value->items).push_back(std::move(child->value));
+			(is_key ? value->keys : value->items).push_back(std::move(child.value));
 		}
 	}
 
@@ -131,20 +126,15 @@ Result<> check_file_size(std::size_t bytes)
 
 Result<Tree> read_tree(std::string_view text)
 {
-	if (const auto fits = check_file_size(text.size()); !fits)
-		return tl::unexpected(fits.error());
+	NW_TRY(check_file_size(text.size()));
 	Parser parser(text);
-	const auto start = parser.next();
-	if (!start)
-		return tl::unexpected(start.error());
-	if (start->type == Event::Type::stream_end)
+	const auto start = NW_TRY(parser.next());
+	if (start.type == Event::Type::stream_end)
 		return Tree{std::make_shared<Value>()};
-	const auto root = parser.next().and_then(
-		[&](const Event &first) { return Composer(parser).compose(first, 0); });
-	if (!root)
-		return tl::unexpected(root.error());
+	const auto first = NW_TRY(parser.next());
+	const auto root = NW_TRY(Composer(parser).compose(first, 0));
 	return parser.next().map([&](const Event &after) {
-		return Tree{root->value, after.type == Event::Type::document};
+		return Tree{root.value, after.type == Event::Type::document};
 	});
 }
 

@@ -94,10 +94,8 @@ Result<Bundle> sign_bundle(v1::Manifest manifest, const Content &content, std::s
 	else
 		*manifest.mutable_compiled() = digest_of(content.compiled);
 	wire.set_manifest(manifest.SerializeAsString());
-	auto signature = crypto::sign(private_key, text(signature_context, wire.manifest()));
-	if (!signature)
-		return tl::unexpected(signature.error());
-	wire.set_signature(std::move(*signature));
+	auto signature = NW_TRY(crypto::sign(private_key, text(signature_context, wire.manifest())));
+	wire.set_signature(std::move(signature));
 	return Bundle{std::move(manifest), std::move(wire)};
 }
 
@@ -122,17 +120,14 @@ Checked<Bundle> verify_bundle(v1::SignedBundle wire, std::string_view public_key
 
 Checked<Content> unpack_bundle(const Bundle &bundle)
 {
-	auto document = unpack_part("document", bundle.wire.document(), bundle.manifest.document());
-	if (!document)
-		return tl::unexpected(document.error());
-	if (hash_of(*document) != bundle.manifest.release().hash())
+	auto document = NW_TRY(unpack_part("document", bundle.wire.document(), bundle.manifest.document()));
+	if (hash_of(document) != bundle.manifest.release().hash())
 		return refusal(code::hash_mismatch, "the document has another XXH64 than its manifest says");
 	if (bundle.wire.compiled().empty())
-		return Content{std::move(*document), {}};
-	auto compiled = unpack_part("compiled policy", bundle.wire.compiled(), bundle.manifest.compiled());
-	if (!compiled)
-		return tl::unexpected(compiled.error());
-	return Content{std::move(*document), std::move(*compiled)};
+		return Content{std::move(document), {}};
+	auto compiled =
+		NW_TRY(unpack_part("compiled policy", bundle.wire.compiled(), bundle.manifest.compiled()));
+	return Content{std::move(document), std::move(compiled)};
 }
 
 } // namespace neuwerk::distribution

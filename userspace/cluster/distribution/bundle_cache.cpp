@@ -38,10 +38,8 @@ std::string BundleCache::path_of(int age) const
 
 Result<v1::SignedBundle> BundleCache::load_current() const
 {
-	const auto written = files_.read(directory_ + meta_file);
-	if (!written)
-		return tl::unexpected(written.error());
-	const auto meta = json_fields::object_of(*written);
+	const auto written = NW_TRY(files_.read(directory_ + meta_file));
+	const auto meta = json_fields::object_of(written);
 	if (!meta)
 		return fail(ErrorKind::corrupt, text(directory_, meta_file, " is not JSON"));
 	const auto bytes_at = [&](std::string_view key) {
@@ -59,11 +57,9 @@ Result<v1::SignedBundle> BundleCache::load(int age) const
 {
 	if (age == 0)
 		return load_current();
-	const auto bytes = files_.read(path_of(age));
-	if (!bytes)
-		return tl::unexpected(bytes.error());
+	const auto bytes = NW_TRY(files_.read(path_of(age)));
 	v1::SignedBundle wire;
-	if (!wire.ParseFromString(*bytes))
+	if (!wire.ParseFromString(bytes))
 		return fail(ErrorKind::corrupt, "not a bundle");
 	return wire;
 }
@@ -93,12 +89,10 @@ Result<> BundleCache::save(const Bundle &bundle, const Bundle *before, std::int6
 	if (!content)
 		return fail(ErrorKind::internal, describe(content.error()));
 	if (before && before->manifest.release().hash() != bundle.manifest.release().hash())
-		if (auto added = add_to_history(*before); !added)
-			return added;
-	return write_if_changed(directory_ + compiled_file, bundle.wire.compiled())
-		.and_then([&] { return write_if_changed(path_of(0), content->document); })
-		.and_then(
-			[&] { return write_whole(files_, directory_ + meta_file, meta_of(bundle, now_ms)); });
+		NW_TRY(add_to_history(*before));
+	NW_TRY(write_if_changed(directory_ + compiled_file, bundle.wire.compiled()));
+	NW_TRY(write_if_changed(path_of(0), content->document));
+	return write_whole(files_, directory_ + meta_file, meta_of(bundle, now_ms));
 }
 
 Result<std::string> BundleCache::signing_key() const
@@ -130,8 +124,7 @@ std::string BundleCache::previous_signing_key() const
 Result<> BundleCache::pin_signing_key(std::string_view key)
 {
 	if (const std::string old = signing_key().value_or(""); !old.empty() && old != key)
-		if (auto kept = write_file(previous_key_file, crypto::to_base64(old) + '\n'); !kept)
-			return kept;
+		NW_TRY(write_file(previous_key_file, crypto::to_base64(old) + '\n'));
 	return write_if_changed(directory_ + key_file, crypto::to_base64(key) + '\n');
 }
 

@@ -118,14 +118,12 @@ Checked<> BundleManager::check_age(const v1::Manifest &manifest, std::int64_t no
 
 Checked<> BundleManager::activate(Bundle bundle, const Enforce &enforce)
 {
-	const auto content = unpack_bundle(bundle);
-	if (!content)
-		return tl::unexpected(content.error());
+	const auto content = NW_TRY(unpack_bundle(bundle));
 	const v1::Release &release = bundle.manifest.release();
 	const bool is_renewal = active_ && order(release, active_->manifest.release()) == 0 &&
 				release.hash() == active_->manifest.release().hash();
 	if (!is_renewal)
-		if (const auto enforced = enforce(bundle.manifest, *content); !enforced)
+		if (const auto enforced = enforce(bundle.manifest, content); !enforced)
 			return refusal(code::not_loadable, enforced.error().what);
 	stable_ = bundle.manifest.stable_hash() != 0 ? find_bundle(bundle.manifest.stable_hash()) : nullptr;
 	active_ = std::make_shared<const Bundle>(std::move(bundle));
@@ -136,24 +134,22 @@ Checked<> BundleManager::adopt(v1::SignedBundle wire, const std::string &new_key
 			       const Enforce &enforce)
 {
 	const std::string key = new_key.empty() || is_key_configured_ ? key_ : new_key;
-	auto bundle = verify_bundle(std::move(wire), key);
-	if (!bundle)
-		return tl::unexpected(bundle.error());
-	if (bundle->wire.document().empty() && active_) {
-		bundle->wire.set_document(active_->wire.document());
-		if (bundle->manifest.compiled().sha256() == active_->manifest.compiled().sha256())
-			bundle->wire.set_compiled(active_->wire.compiled());
+	auto bundle = NW_TRY(verify_bundle(std::move(wire), key));
+	if (bundle.wire.document().empty() && active_) {
+		bundle.wire.set_document(active_->wire.document());
+		if (bundle.manifest.compiled().sha256() == active_->manifest.compiled().sha256())
+			bundle.wire.set_compiled(active_->wire.compiled());
 	}
-	const v1::Release release = bundle->manifest.release();
+	const v1::Release release = bundle.manifest.release();
 	const auto previous = active_;
-	const bool is_unconfirmed = bundle->manifest.confirm_by_ms() != 0;
+	const bool is_unconfirmed = bundle.manifest.confirm_by_ms() != 0;
 	const bool is_known =
 		previous && !has_former_signature_ && order(release, previous->manifest.release()) == 0;
 	if (is_unconfirmed && is_known && !awaits_confirmation())
 		return {}; // A replay must not undo a confirmation.
-	auto adopted = check_age(bundle->manifest, now_ms);
+	auto adopted = check_age(bundle.manifest, now_ms);
 	if (adopted)
-		adopted = activate(std::move(*bundle), enforce);
+		adopted = activate(std::move(bundle), enforce);
 	if (!adopted) {
 		*adopted.error().mutable_release() = release;
 		return adopted;

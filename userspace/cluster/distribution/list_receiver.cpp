@@ -15,15 +15,12 @@ Result<SignedLists> ListReceiver::take(const v1::ListsUpdate &update, std::strin
 	if (!store_.read || update.kind() >= sets::list_kinds.size())
 		return fail(ErrorKind::conflict, "this node does not know the kind of these lists");
 	const sets::Lists current = store_.read(static_cast<sets::ListKind>(update.kind()));
-	auto next = apply_update(update, current, public_key);
-	if (!next)
-		return next;
+	auto next = NW_TRY(apply_update(update, current, public_key));
 	std::int64_t &created_ms = created_ms_.at(update.kind());
-	if (next->created_ms < created_ms && !is_from_control_plane &&
-	    next->digest != sets::digest_of(current))
+	if (next.created_ms < created_ms && !is_from_control_plane && next.digest != sets::digest_of(current))
 		return fail(ErrorKind::conflict, "the relay has older lists than this node");
-	created_ms = is_from_control_plane ? next->created_ms : std::max(created_ms, next->created_ms);
-	store_.replace(*next);
+	created_ms = is_from_control_plane ? next.created_ms : std::max(created_ms, next.created_ms);
+	store_.replace(next);
 	return next;
 }
 

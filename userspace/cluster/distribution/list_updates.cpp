@@ -72,17 +72,15 @@ Result<SignedLists> apply_update(const v1::ListsUpdate &update, const sets::List
 		return not_authentic("its signature is not that of the cluster");
 	if (!update.base_digest().empty() && update.base_digest() != sets::digest_of(current))
 		return fail(ErrorKind::conflict, "the update is for other lists");
-	return changed_by(update, update.base_digest().empty() ? sets::Lists() : current)
-		.and_then([&](sets::Lists &&lists) -> Result<SignedLists> {
-			if (sets::digest_of(lists) != manifest.digest())
-				return not_authentic("its content is not what was signed");
-			return SignedLists{static_cast<sets::ListKind>(manifest.kind()),
-					   std::move(lists),
-					   manifest.digest(),
-					   manifest.created_ms(),
-					   update.manifest(),
-					   update.signature()};
-		});
+	auto lists = NW_TRY(changed_by(update, update.base_digest().empty() ? sets::Lists() : current));
+	if (sets::digest_of(lists) != manifest.digest())
+		return not_authentic("its content is not what was signed");
+	return SignedLists{static_cast<sets::ListKind>(manifest.kind()),
+			   std::move(lists),
+			   manifest.digest(),
+			   manifest.created_ms(),
+			   update.manifest(),
+			   update.signature()};
 }
 
 void ListOffer::replace(SignedLists offered)

@@ -167,8 +167,7 @@ Result<v1::RolloutPlan> checked_plan(v1::RolloutPlan plan, const v1::Fleet &flee
 	if (last != 100)
 		plan.add_waves(100);
 	for (const std::string &id : plan.canaries())
-		if (const auto sound = check_canary(id, fleet); !sound)
-			return tl::unexpected(sound.error());
+		NW_TRY(check_canary(id, fleet));
 	return plan;
 }
 

@@ -103,9 +103,10 @@ Result<> TrustCache::save()
 	std::string lines;
 	for (const auto &[fingerprint, until_ms] : control_planes_)
 		lines += text(fingerprint, ' ', until_ms, '\n');
-	return cache_.write_file(control_planes_file, lines)
-		.and_then([&] { return cache_.write_file(trust_file, wire_.SerializeAsString()); })
-		.map([&] { is_saved_ = true; });
+	NW_TRY(cache_.write_file(control_planes_file, lines));
+	NW_TRY(cache_.write_file(trust_file, wire_.SerializeAsString()));
+	is_saved_ = true;
+	return {};
 }
 
 bool TrustCache::is_control_plane(std::string_view tls_key) const

@@ -113,21 +113,16 @@ tl::expected<Admission, JoinRefusal> admit(const Applicant &applicant, const std
 	if (known != nodes.end()) {
 		if (known->status == NodeStatus::removed)
 			return tl::unexpected(refusal_of_removed(known->node_id, nodes));
-		auto again = admit_again(applicant, *known, is_alive);
-		if (!again)
-			return again;
-		admission = std::move(*again);
+		admission = NW_TRY(admit_again(applicant, *known, is_alive));
 	}
 	if (applicant.role != Role::voter) {
 		admission.status = NodeStatus::active;
 		return admission;
 	}
-	const auto formers = predecessors_of(applicant, nodes, is_alive);
-	if (!formers)
-		return tl::unexpected(formers.error());
+	const auto formers = NW_TRY(predecessors_of(applicant, nodes, is_alive));
 	std::vector<std::uint64_t> &replaced = admission.replaces_raft_ids;
 	if (admission.status == NodeStatus::pending) // a member that only moved replaces no other node
-		for (const std::uint64_t raft_id : *formers)
+		for (const std::uint64_t raft_id : formers)
 			if (std::ranges::find(replaced, raft_id) == replaced.end())
 				replaced.push_back(raft_id);
 	const auto counts = [&](const NodeRecord &node) {

@@ -80,15 +80,13 @@ Result<Round> ask_all(const Joiner &joiner, const std::vector<std::string> &seed
 		round.is_stopped = &seed != &seeds.front() && !means.wait(std::chrono::milliseconds(0));
 		if (round.is_stopped)
 			break;
-		auto attempt = JoinAttempt::begin(joiner, means.now_ms());
-		if (!attempt)
-			return tl::unexpected(std::move(attempt.error()));
-		const auto answer = means.call(seed, attempt->request());
+		auto attempt = NW_TRY(JoinAttempt::begin(joiner, means.now_ms()));
+		const auto answer = means.call(seed, attempt.request());
 		if (!answer && answer.error().status == JoinStatus::unavailable) {
 			round.unreachable = text(seed, ": ", answer.error().what);
 			continue;
 		}
-		auto outcome = answer ? attempt->finish(joiner, *answer, means.now_ms())
+		auto outcome = answer ? attempt.finish(joiner, *answer, means.now_ms())
 				      : fail(kind_of(answer.error().status),
 					     text("join at ", seed, ": ", answer.error().what));
 		if (outcome)
@@ -110,21 +108,17 @@ JoinAttempt::~JoinAttempt()
 
 Result<JoinAttempt> JoinAttempt::begin(const Joiner &joiner, std::int64_t now_ms)
 {
-	auto endpoint = parse_node_endpoint(joiner.endpoint);
-	if (!endpoint)
-		return tl::unexpected(std::move(endpoint.error()));
-	std::vector<std::string> names{endpoint->host};
+	auto endpoint = NW_TRY(parse_node_endpoint(joiner.endpoint));
+	std::vector<std::string> names{endpoint.host};
 	names.insert(names.end(), joiner.extra_names.begin(), joiner.extra_names.end());
-	auto csr = crypto::create_request(joiner.key_pem, names);
-	if (!csr)
-		return tl::unexpected(std::move(csr.error()));
+	auto csr = NW_TRY(crypto::create_request(joiner.key_pem, names));
 	auto ephemeral = crypto::generate_agreement_key();
 	JoinAttempt attempt;
 	attempt.client_private_key_ = std::move(ephemeral.private_key);
 	attempt.request_ = {
 		.node_id = joiner.node_id,
 		.endpoint = joiner.endpoint,
-		.csr = std::move(*csr),
+		.csr = std::move(csr),
 		.kid = joiner.token.kid,
 		.nonce = crypto::random_bytes(join_nonce_bytes),
 		.psk_hmac = {},
@@ -142,13 +136,10 @@ Result<JoinAttempt> JoinAttempt::begin(const Joiner &joiner, std::int64_t now_ms
 
 Result<Enrolment> JoinAttempt::finish(const Joiner &joiner, const JoinReply &reply, std::int64_t now_ms) const
 {
-	auto payload = open_reply(request_, joiner.token.secret, client_private_key_, reply);
-	if (!payload)
-		return tl::unexpected(std::move(payload.error()));
-	if (auto checked = check_certificate(joiner, *payload, now_ms); !checked)
-		return tl::unexpected(std::move(checked.error()));
-	return Enrolment{TlsFiles{joiner.key_pem, payload->certificate_pem, payload->ca_pem},
-			 payload->cluster_id, payload->raft_id, std::move(payload->members)};
+	auto payload = NW_TRY(open_reply(request_, joiner.token.secret, client_private_key_, reply));
+	NW_TRY(check_certificate(joiner, payload, now_ms));
+	return Enrolment{TlsFiles{joiner.key_pem, payload.certificate_pem, payload.ca_pem},
+			 payload.cluster_id, payload.raft_id, std::move(payload.members)};
 }
 
 std::chrono::milliseconds join_delay(unsigned round, unsigned jitter_permille)
@@ -165,26 +156,24 @@ Result<Enrolment> enrol(const Joiner &joiner, const std::vector<std::string> &se
 		return fail(ErrorKind::invalid_argument, "join: no seed is configured");
 	unsigned refusals = 0;
 	for (unsigned rounds = 1;; rounds++) {
-		auto round = ask_all(joiner, seeds, means);
-		if (!round)
-			return tl::unexpected(std::move(round.error()));
-		if (round->outcome && *round->outcome)
-			return std::move(*round->outcome);
-		if (round->outcome && ++refusals == join_attempt_limit_count)
-			return std::move(*round->outcome);
-		means.report(round->outcome ? round->outcome->error().what
-					    : text(no_seed_answers, round->unreachable));
+		auto round = NW_TRY(ask_all(joiner, seeds, means));
+		if (round.outcome && *round.outcome)
+			return std::move(*round.outcome);
+		if (round.outcome && ++refusals == join_attempt_limit_count)
+			return std::move(*round.outcome);
+		means.report(round.outcome ? round.outcome->error().what
+					   : text(no_seed_answers, round.unreachable));
 		// The delay after a refusal depends on the number of refusals, not on rounds without a
 		// reachable seed.
-		const auto delay = round->outcome ? join_delay(refusals, means.random_permille())
-						  : std::min(join_delay(rounds, means.random_permille()),
-							     join_longest_waiting);
-		if (round->is_stopped || !means.wait(delay))
-			return round->outcome ? std::move(*round->outcome)
-					      : fail(ErrorKind::unavailable,
-						     text("join: stopped before it was answered",
-							  round->unreachable.empty() ? "" : ": ",
-							  round->unreachable));
+		const auto delay = round.outcome ? join_delay(refusals, means.random_permille())
+						 : std::min(join_delay(rounds, means.random_permille()),
+							    join_longest_waiting);
+		if (round.is_stopped || !means.wait(delay))
+			return round.outcome
+				       ? std::move(*round.outcome)
+				       : fail(ErrorKind::unavailable,
+					      text("join: stopped before it was answered",
+						   round.unreachable.empty() ? "" : ": ", round.unreachable));
 	}
 }
 

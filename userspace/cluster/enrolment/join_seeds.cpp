@@ -57,10 +57,8 @@ Result<std::vector<std::string>> unfold_seeds(const std::vector<std::string> &co
 	std::optional<Error> failure;
 	for (const auto &entry : configured) {
 		if (!is_service(entry)) {
-			auto seed = checked(entry);
-			if (!seed)
-				return tl::unexpected(std::move(seed.error()));
-			add(std::move(*seed));
+			auto seed = NW_TRY(checked(entry));
+			add(std::move(seed));
 			continue;
 		}
 		auto targets = look_up(entry);

@@ -241,10 +241,7 @@ struct JoinServer::State {
 			return refuse_for(retired.error());
 		if (*retired)
 			return tl::unexpected(refusal_of_retired(context.applicant, context.nodes));
-		auto admission = admit(context.applicant, context.nodes, with.is_alive);
-		if (!admission)
-			return tl::unexpected(std::move(admission.error()));
-		context.admission = std::move(*admission);
+		context.admission = NW_TRY(admit(context.applicant, context.nodes, with.is_alive));
 		return {};
 	}
 
@@ -367,8 +364,7 @@ struct JoinServer::State {
 			+[](State &state, JoinContext &v) { return state.count_use(v); },
 		};
 		for (const auto step : steps)
-			if (auto taken = step(*this, context); !taken)
-				return tl::unexpected(std::move(taken.error()));
+			NW_TRY(step(*this, context));
 		return enrol(context);
 	}
 

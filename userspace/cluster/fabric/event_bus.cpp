@@ -114,18 +114,17 @@ Result<> EventBus::emit(const Event &event)
 {
 	const NodeKey &key = is_guarded(event.topic) ? context_.event_key() : context_.settings.node_key;
 	Event ours{event.topic, event.subject, event.payload, key.public_key};
-	const auto stamp = check(ours).and_then([&] { return replication_.next_stamp(event.stamp); });
-	if (!stamp)
-		return tl::unexpected(stamp.error());
+	NW_TRY(check(ours));
+	const auto stamp = NW_TRY(replication_.next_stamp(event.stamp));
 	Log &log = log_of(event.topic);
-	ours.stamp = *stamp;
+	ours.stamp = stamp;
 	const wire::Event fields = fields_of(ours, log.stream, ++log.sequence);
 	const wire::Signed message = context_.sign(event_label, fields.SerializeAsString(), key);
 	wire::Entry entry = entry_of(fields, message);
 	entry.set_value(message.SerializeAsString());
 	replication_.write(*log.replica, entry);
 	ours.record = entry.value();
-	ours.emitted_ms = wall_ms_of(*stamp);
+	ours.emitted_ms = wall_ms_of(stamp);
 	context_.listener.on_event(ours);
 	return {};
 }

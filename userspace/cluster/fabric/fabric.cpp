@@ -122,9 +122,7 @@ Result<Replication::Replica *> Fabric::Impl::replica_of(std::string_view map) co
 Result<> Fabric::Impl::write(std::string_view map, std::string key, std::string value,
 			     std::optional<std::chrono::milliseconds> life)
 {
-	const auto replica = replica_of(map);
-	if (!replica)
-		return tl::unexpected(replica.error());
+	const auto replica = NW_TRY(replica_of(map));
 	if (has_stopped)
 		return refuse(ErrorKind::unavailable, "this node has left it");
 	if (key.empty() || key.size() > key_limit_bytes || value.size() > value_limit_bytes)
@@ -132,7 +130,7 @@ Result<> Fabric::Impl::write(std::string_view map, std::string key, std::string 
 			      text("map ", map, ": a key has 1 to ", key_limit_bytes,
 				   " bytes and a value at most ", value_limit_bytes, ", not ", key.size(),
 				   " and ", value.size()));
-	const auto longest = (*replica)->map.settings().max_lifetime;
+	const auto longest = replica->map.settings().max_lifetime;
 	if (life && (life->count() <= 0 || *life > longest))
 		return refuse(ErrorKind::invalid_argument,
 			      text("map ", map, ": an entry lives between 1 and ", longest.count(),
@@ -144,7 +142,7 @@ Result<> Fabric::Impl::write(std::string_view map, std::string key, std::string 
 		entry.set_stamp(stamp);
 		entry.set_origin(context.node);
 		entry.set_expires_ms(life ? context.host.wall_ms() + life->count() : 0);
-		replication.write(**replica, entry);
+		replication.write(*replica, entry);
 	});
 }
 
@@ -226,14 +224,11 @@ void Fabric::push()
 
 Result<std::string> Fabric::get(std::string_view map, const std::string &key) const
 {
-	return impl_->replica_of(map).and_then(
-		[&](const Replication::Replica *replica) -> Result<std::string> {
-			const auto *slot = replica->map.find(key);
-			if (!slot || slot->second.expires_ms <= impl_->context.host.wall_ms())
-				return impl_->refuse(ErrorKind::not_found,
-						     text("map ", map, ": no such key"));
-			return slot->second.value;
-		});
+	const auto replica = NW_TRY(impl_->replica_of(map));
+	const auto *slot = replica->map.find(key);
+	if (!slot || slot->second.expires_ms <= impl_->context.host.wall_ms())
+		return impl_->refuse(ErrorKind::not_found, text("map ", map, ": no such key"));
+	return slot->second.value;
 }
 
 Result<> Fabric::emit(const Event &event)

@@ -135,10 +135,9 @@ std::vector<Id> Replica::wanted(const Versions &offered) const
 // The new id depends only on the change, so that members that make the same change agree.
 Result<> Replica::reissue(Version changed)
 {
-	return storage_.read(changed.id).and_then([&](Content &&content) {
-		changed.id = hash_of(encode(changed));
-		return merge({{std::move(changed), std::move(content)}});
-	});
+	auto content = NW_TRY(storage_.read(changed.id));
+	changed.id = hash_of(encode(changed));
+	return merge({{std::move(changed), std::move(content)}});
 }
 
 Result<> Replica::promote_defaults()
@@ -146,8 +145,7 @@ Result<> Replica::promote_defaults()
 	for (const Id id : std::set(provisional_)) {
 		Version promoted = *find(id);
 		promoted.kind = Kind::initial;
-		if (auto stored = reissue(std::move(promoted)); !stored)
-			return stored;
+		NW_TRY(reissue(std::move(promoted)));
 	}
 	return {};
 }
@@ -162,8 +160,7 @@ Result<> Replica::correct_timestamps(const std::string &name)
 			version.stamp_ms = std::max<std::int64_t>(
 				earliest_write_ms,
 				host_.now_ms() - (host_.now() - *since) / std::chrono::milliseconds(1));
-		if (auto stored = reissue(std::move(version)); !stored)
-			return stored;
+		NW_TRY(reissue(std::move(version)));
 	}
 	return {};
 }
@@ -173,8 +170,7 @@ Result<> Replica::yield_policy()
 	for (Version &version : Versions(versions_of(policy_name))) {
 		if (std::exchange(version.stamp_ms, 0) == 0 || !known_.contains(version.id))
 			continue;
-		if (auto stored = reissue(std::move(version)); !stored)
-			return stored;
+		NW_TRY(reissue(std::move(version)));
 	}
 	return {};
 }

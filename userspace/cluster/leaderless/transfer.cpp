@@ -124,15 +124,13 @@ Result<> Download::take_listing(const wire::Listing &listing)
 	next_bucket_ = listing.next_bucket();
 	Replica::Table offered;
 	for (const std::string &bytes : listing.versions()) {
-		const auto version = decode_version(bytes);
-		if (!version)
-			return tl::unexpected(version.error());
-		if (replica_.find(version->id))
+		const auto version = NW_TRY(decode_version(bytes));
+		if (replica_.find(version.id))
 			continue;
-		if (!version->is_in_future(host_.now_ms()))
-			offered[version->name].push_back(*version);
-		else if (held_names.size() < held_limit_count && !replica_.wanted({*version}).empty())
-			held_names.insert(version->name);
+		if (!version.is_in_future(host_.now_ms()))
+			offered[version.name].push_back(version);
+		else if (held_names.size() < held_limit_count && !replica_.wanted({version}).empty())
+			held_names.insert(version.name);
 	}
 	for (const auto &[name, versions] : offered)
 		std::ranges::copy(replica_.wanted(versions), std::back_inserter(wanted_));

@@ -22,10 +22,8 @@ Result<Authority> open_authority(LeaderRecords &records, const std::function<Res
 			return tl::unexpected(record->error());
 	if (!*certificate || !*key)
 		return fail(ErrorKind::unavailable, "the cluster has no CA yet: try again");
-	auto root = root_key();
-	if (!root)
-		return tl::unexpected(std::move(root.error()));
-	auto ca = open_cluster_ca(*root, **certificate, **key);
+	auto root = NW_TRY(root_key());
+	auto ca = open_cluster_ca(root, **certificate, **key);
 	if (const auto again = records.get(key::ca_certificate);
 	    again && *again && (*again)->revision != (*certificate)->revision)
 		return fail(ErrorKind::unavailable, "the cluster CA changes at the moment: try again");
@@ -34,7 +32,7 @@ Result<Authority> open_authority(LeaderRecords &records, const std::function<Res
 	const auto number = *epoch ? parse_number((*epoch)->value, UINT64_MAX) : 1;
 	if (!number)
 		return fail(ErrorKind::corrupt, text("record ", key::epoch, ": not a number"));
-	return Authority{*root, std::move(*ca), *number,
+	return Authority{root, std::move(*ca), *number,
 			 state::require(std::string(key::ca_certificate), (*certificate)->revision)};
 }
 

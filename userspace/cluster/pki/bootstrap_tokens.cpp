@@ -233,13 +233,11 @@ Result<BootstrapTokens> parse_bootstrap_tokens(std::string_view bytes)
 	BootstrapTokens tokens;
 	std::size_t position = 0;
 	for (const auto &entry : list->get_array()) {
-		auto token = token_of(entry, position++);
-		if (!token)
-			return tl::unexpected(std::move(token.error()));
-		if (tokens.find(token->kid))
-			return wrong(text("duplicate kid '", token->kid, "'"));
-		review(entry.get_object(), *token, tokens.warnings);
-		tokens.tokens.push_back(std::move(*token));
+		auto token = NW_TRY(token_of(entry, position++));
+		if (tokens.find(token.kid))
+			return wrong(text("duplicate kid '", token.kid, "'"));
+		review(entry.get_object(), token, tokens.warnings);
+		tokens.tokens.push_back(std::move(token));
 	}
 	return tokens;
 }

@@ -173,17 +173,15 @@ Result<std::vector<state::Operation>> plan_ca_rotation(const CaRecords &records,
 	if (certificates.size() != 1)
 		return fail(ErrorKind::conflict,
 			    "cluster CA: a rotation is under way: `neuwerkctl cluster ca show`");
-	const auto ca = create_cluster_ca(cluster_id, now_ms / 1000);
-	if (!ca)
-		return tl::unexpected(ca.error());
+	const auto ca = NW_TRY(create_cluster_ca(cluster_id, now_ms / 1000));
 	std::vector<state::Operation> operations{
 		unchanged(records.certificates),
-		state::put(records.certificates.key, certificates[0] + ca->certificate_pem),
+		state::put(records.certificates.key, certificates[0] + ca.certificate_pem),
 		state::put(std::string(key::ca_rotation), to_json(CaRotation{actor, now_ms}))};
 	for (const state::Record &report : records.reports) // of another rotation
 		operations.push_back(state::erase(report.key));
 	for (auto &operation :
-	     put_sealed(root, key::ca_next_key, records.next ? records.next->revision : 0, ca->key_pem))
+	     put_sealed(root, key::ca_next_key, records.next ? records.next->revision : 0, ca.key_pem))
 		operations.push_back(std::move(operation));
 	return operations;
 }
@@ -202,18 +200,16 @@ Result<std::vector<state::Operation>> plan_next_phase(const CaRecords &records, 
 			operations.push_back(state::erase(report.key));
 		return operations;
 	}
-	auto key_pem = open_record(root, *records.next);
-	if (!key_pem)
-		return tl::unexpected(key_pem.error());
-	if (const auto fits = crypto::check_ca_pair(certificates[1], *key_pem); !fits)
+	auto key_pem = NW_TRY(open_record(root, *records.next));
+	if (const auto fits = crypto::check_ca_pair(certificates[1], key_pem); !fits)
 		return fail(ErrorKind::corrupt,
 			    text("cluster CA: ", records.next->key, ": ", fits.error().what));
 	operations.push_back(state::put(records.certificates.key, certificates[1] + certificates[0]));
 	operations.push_back(unchanged(*records.next));
 	operations.push_back(state::erase(records.next->key));
-	for (auto &operation : put_sealed(root, records.key.key, records.key.revision, *key_pem))
+	for (auto &operation : put_sealed(root, records.key.key, records.key.revision, key_pem))
 		operations.push_back(std::move(operation));
-	crypto::wipe(*key_pem);
+	crypto::wipe(key_pem);
 	return operations;
 }
 

@@ -30,11 +30,9 @@ CertificateKeeper::CertificateKeeper(TlsFiles tls, crypto::CertificateFacts fact
 
 Result<std::unique_ptr<CertificateKeeper>> CertificateKeeper::make(TlsFiles tls, RenewalCallbacks means)
 {
-	auto facts = crypto::certificate_facts(tls.certificate_pem);
-	if (!facts)
-		return tl::unexpected(std::move(facts.error()));
+	auto facts = NW_TRY(crypto::certificate_facts(tls.certificate_pem));
 	return std::unique_ptr<CertificateKeeper>(
-		new CertificateKeeper(std::move(tls), std::move(*facts), std::move(means)));
+		new CertificateKeeper(std::move(tls), std::move(facts), std::move(means)));
 }
 
 Result<crypto::CertificateFacts> CertificateKeeper::check(const RenewedCertificate &renewed) const
@@ -60,20 +58,13 @@ Result<crypto::CertificateFacts> CertificateKeeper::check(const RenewedCertifica
 Result<> CertificateKeeper::renew(const AskForCertificate &ask)
 {
 	const std::scoped_lock renewing(renewing_);
-	const auto csr = crypto::create_request(tls_.key_pem, names_for(facts_, callbacks_.endpoint));
-	if (!csr)
-		return tl::unexpected(csr.error());
-	auto renewed = ask(tls_, *csr);
-	if (!renewed)
-		return tl::unexpected(std::move(renewed.error()));
-	auto facts = check(*renewed);
-	if (!facts)
-		return tl::unexpected(std::move(facts.error()));
-	TlsFiles next{tls_.key_pem, std::move(renewed->certificate_pem), std::move(renewed->ca_pem)};
-	if (auto used = callbacks_.use(next); !used)
-		return used;
+	const auto csr = NW_TRY(crypto::create_request(tls_.key_pem, names_for(facts_, callbacks_.endpoint)));
+	auto renewed = NW_TRY(ask(tls_, csr));
+	auto facts = NW_TRY(check(renewed));
+	TlsFiles next{tls_.key_pem, std::move(renewed.certificate_pem), std::move(renewed.ca_pem)};
+	NW_TRY(callbacks_.use(next));
 	tls_ = std::move(next);
-	facts_ = std::move(*facts);
+	facts_ = std::move(facts);
 	const std::scoped_lock lock(mutex_);
 	due_s_ = renewal_due_s(facts_);
 	validity_ = facts_.leaf.validity;
@@ -106,8 +97,7 @@ Result<> CertificateKeeper::follow(const std::string &ca_pem, const std::string 
 	// renewal installs the CAs.
 	if (tls_.ca_pem != ca_pem && is_signed_by(ca_pem)) {
 		TlsFiles next{tls_.key_pem, tls_.certificate_pem, ca_pem};
-		if (auto used = callbacks_.use(next); !used)
-			return used;
+		NW_TRY(callbacks_.use(next));
 		tls_ = std::move(next);
 	}
 	if (!is_current(ca_pem, serial))

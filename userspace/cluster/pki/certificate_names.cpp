@@ -69,10 +69,8 @@ Result<NodeSubject> subject_of(const crypto::CertificateFacts &facts)
 
 Result<NodeSubject> subject_of(std::string_view certificate_pem)
 {
-	const auto facts = crypto::certificate_facts(certificate_pem);
-	if (!facts)
-		return tl::unexpected(facts.error());
-	return subject_of(*facts);
+	const auto facts = NW_TRY(crypto::certificate_facts(certificate_pem));
+	return subject_of(facts);
 }
 
 } // namespace neuwerk::cluster

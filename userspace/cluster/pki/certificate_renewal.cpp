@@ -42,44 +42,34 @@ Result<Renewal> plan_renewal(const crypto::Issued &ca, const crypto::Certificate
 			     const state::Record &record, bool is_revoked, std::string_view csr,
 			     std::int64_t now_s, std::int64_t life_s)
 {
-	auto node = node_record_of(record);
-	if (!node)
-		return tl::unexpected(std::move(node.error()));
-	auto subject = subject_of(peer);
-	if (!subject)
-		return tl::unexpected(std::move(subject.error()));
-	if (is_revoked || node->status == NodeStatus::removed)
+	auto node = NW_TRY(node_record_of(record));
+	auto subject = NW_TRY(subject_of(peer));
+	if (is_revoked || node.status == NodeStatus::removed)
 		return fail(ErrorKind::forbidden,
-			    text("certificate renewal: node ", node->node_id, " was removed"));
-	if (subject->node_id != node->node_id || subject->role != node->role ||
-	    peer.public_key != node->public_key)
+			    text("certificate renewal: node ", node.node_id, " was removed"));
+	if (subject.node_id != node.node_id || subject.role != node.role ||
+	    peer.public_key != node.public_key)
 		return fail(ErrorKind::forbidden,
 			    text("certificate renewal: serial ", peer.serial, " is not of node ",
-				 node->node_id, " as the cluster knows it"));
-	auto request = crypto::read_request(csr);
-	if (!request)
-		return tl::unexpected(std::move(request.error()));
-	if (request->public_key != node->public_key)
+				 node.node_id, " as the cluster knows it"));
+	auto request = NW_TRY(crypto::read_request(csr));
+	if (request.public_key != node.public_key)
 		return fail(ErrorKind::invalid_argument,
 			    "certificate renewal: the request is by another key");
 	// A voter may request new names after a move, because the root key gives it the CA's key anyway.
-	const bool may_move = node->role == Role::voter && request->names.size() <= name_limit_count;
-	for (const auto &name : request->names)
+	const bool may_move = node.role == Role::voter && request.names.size() <= name_limit_count;
+	for (const auto &name : request.names)
 		if (!may_move && std::ranges::find(peer.leaf.names, name) == peer.leaf.names.end())
 			return fail(ErrorKind::invalid_argument,
 				    text("certificate renewal: the request names '", name,
 					 "', which the certificate in use does not: join again"));
-	auto certificate = certify_node(ca, *subject, may_move ? request->names : peer.leaf.names,
-					node->public_key, now_s, life_s);
-	if (!certificate)
-		return tl::unexpected(std::move(certificate.error()));
-	auto facts = crypto::certificate_facts(*certificate);
-	if (!facts)
-		return tl::unexpected(std::move(facts.error()));
-	node->serial = facts->serial;
-	node->not_after_s = facts->leaf.validity.until_s;
-	return Renewal{std::move(*certificate),
-		       {state::require(record.key, record.revision), state::put(record.key, to_json(*node))}};
+	auto certificate = NW_TRY(certify_node(ca, subject, may_move ? request.names : peer.leaf.names,
+					       node.public_key, now_s, life_s));
+	auto facts = NW_TRY(crypto::certificate_facts(certificate));
+	node.serial = facts.serial;
+	node.not_after_s = facts.leaf.validity.until_s;
+	return Renewal{std::move(certificate),
+		       {state::require(record.key, record.revision), state::put(record.key, to_json(node))}};
 }
 
 } // namespace neuwerk::cluster

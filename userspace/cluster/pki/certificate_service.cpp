@@ -49,29 +49,22 @@ Result<Signed> sign(LeaderRecords &records, const std::function<Result<RootKey>(
 		    std::string_view peer_certificate_pem, std::string_view csr, std::int64_t now_s,
 		    std::int64_t life_s)
 {
-	const auto peer = crypto::certificate_facts(peer_certificate_pem);
-	if (!peer)
-		return tl::unexpected(peer.error());
-	const auto subject = subject_of(*peer);
-	if (!subject)
-		return tl::unexpected(subject.error());
-	const auto record = records.get(node_key(subject->node_id));
-	const auto revoked = records.get(std::string(key::revoked) + peer->serial);
+	const auto peer = NW_TRY(crypto::certificate_facts(peer_certificate_pem));
+	const auto subject = NW_TRY(subject_of(peer));
+	const auto record = records.get(node_key(subject.node_id));
+	const auto revoked = records.get(std::string(key::revoked) + peer.serial);
 	if (!record || !revoked)
 		return tl::unexpected(record ? revoked.error() : record.error());
 	if (!*record)
 		return fail(ErrorKind::not_found,
-			    "certificate renewal: node " + subject->node_id + " is not of this cluster");
-	const auto authority = open_authority(records, root_key);
-	if (!authority)
-		return tl::unexpected(authority.error());
-	auto renewal = plan_renewal(authority->ca, *peer, **record, revoked->has_value(), csr, now_s, life_s);
-	if (!renewal)
-		return tl::unexpected(std::move(renewal.error()));
-	renewal->operations.push_back(authority->unchanged);
-	return Signed{subject->node_id,
-		      {std::move(renewal->certificate_pem), authority->ca.certificate_pem},
-		      std::move(renewal->operations)};
+			    "certificate renewal: node " + subject.node_id + " is not of this cluster");
+	const auto authority = NW_TRY(open_authority(records, root_key));
+	auto renewal =
+		NW_TRY(plan_renewal(authority.ca, peer, **record, revoked->has_value(), csr, now_s, life_s));
+	renewal.operations.push_back(authority.unchanged);
+	return Signed{subject.node_id,
+		      {std::move(renewal.certificate_pem), authority.ca.certificate_pem},
+		      std::move(renewal.operations)};
 }
 
 } // namespace
@@ -81,17 +74,15 @@ Result<RenewedCertificate> renew_certificate(LeaderRecords &records,
 					     std::string_view peer_certificate_pem, std::string_view csr,
 					     std::int64_t now_s, std::int64_t life_s)
 {
-	auto signed_now = sign(records, root_key, peer_certificate_pem, csr, now_s, life_s);
-	if (!signed_now)
-		return tl::unexpected(std::move(signed_now.error()));
-	const std::string &node_id = signed_now->node_id;
-	auto written = records.write({std::move(signed_now->operations), "renewal:" + node_id});
+	auto signed_now = NW_TRY(sign(records, root_key, peer_certificate_pem, csr, now_s, life_s));
+	const std::string &node_id = signed_now.node_id;
+	auto written = records.write({std::move(signed_now.operations), "renewal:" + node_id});
 	if (!written && written.error().kind == ErrorKind::conflict)
 		return fail(ErrorKind::unavailable, "certificate renewal: node " + node_id +
 							    " or the CA changed meanwhile: try again");
 	if (!written)
 		return tl::unexpected(std::move(written.error()));
-	return std::move(signed_now->certificate);
+	return std::move(signed_now.certificate);
 }
 
 Result<RenewedCertificate> issue_own_certificate(LeaderRecords &records,
@@ -99,18 +90,14 @@ Result<RenewedCertificate> issue_own_certificate(LeaderRecords &records,
 						 std::string_view own_certificate_pem, std::string_view csr,
 						 std::int64_t now_s, std::int64_t life_s)
 {
-	const auto own = crypto::certificate_facts(own_certificate_pem);
-	if (!own)
-		return tl::unexpected(own.error());
+	const auto own = NW_TRY(crypto::certificate_facts(own_certificate_pem));
 	// If the old certificate is not yet valid, this clock may be behind. Keep the old expiry, so that
 	// peers accept the new one too.
-	const auto &validity = own->leaf.validity;
+	const auto &validity = own.leaf.validity;
 	const std::int64_t own_s =
 		validity.from_s > now_s ? validity.until_s - now_s : std::min(life_s, own_life_s);
-	auto signed_now = sign(records, root_key, own_certificate_pem, csr, now_s, own_s);
-	if (!signed_now)
-		return tl::unexpected(std::move(signed_now.error()));
-	return std::move(signed_now->certificate);
+	auto signed_now = NW_TRY(sign(records, root_key, own_certificate_pem, csr, now_s, own_s));
+	return std::move(signed_now.certificate);
 }
 
 std::shared_ptr<grpc::Service> make_certificate_service(RenewalHandler handler)

@@ -53,28 +53,24 @@ Result<crypto::Issued> create_cluster_ca(std::string_view cluster_id, std::int64
 Result<crypto::Issued> open_cluster_ca(const RootKey &root, const state::Record &certificate,
 				       const state::Record &key)
 {
-	auto key_pem = open_record(root, key);
-	if (!key_pem)
-		return tl::unexpected(std::move(key_pem.error()));
-	if (auto checked = crypto::check_ca_pair(certificate.value, *key_pem); !checked)
+	auto key_pem = NW_TRY(open_record(root, key));
+	if (auto checked = crypto::check_ca_pair(certificate.value, key_pem); !checked)
 		return fail(ErrorKind::corrupt, text("cluster CA: key mismatch: ", certificate.key, " and ",
 						     key.key, ": ", checked.error().what));
-	return crypto::Issued{certificate.value, std::move(*key_pem)};
+	return crypto::Issued{certificate.value, std::move(key_pem)};
 }
 
 Result<std::string> certify_node(const crypto::Issued &ca, const NodeSubject &subject,
 				 const std::vector<std::string> &names, std::string_view public_key,
 				 std::int64_t now_s, std::int64_t life_s)
 {
-	auto ca_until_s = crypto::not_after(ca.certificate_pem);
-	if (!ca_until_s)
-		return tl::unexpected(std::move(ca_until_s.error()));
-	if (*ca_until_s <= now_s)
+	auto ca_until_s = NW_TRY(crypto::not_after(ca.certificate_pem));
+	if (ca_until_s <= now_s)
 		return fail(ErrorKind::forbidden,
 			    "cluster CA: its certificate has expired: `neuwerkctl cluster ca rotate`");
 	crypto::Leaf leaf = leaf_of(subject);
 	leaf.names = names;
-	leaf.validity = {now_s - backdate_of(life_s), std::min(now_s + life_s, *ca_until_s)};
+	leaf.validity = {now_s - backdate_of(life_s), std::min(now_s + life_s, ca_until_s)};
 	return crypto::issue_leaf(ca, public_key, leaf);
 }
 
@@ -82,26 +78,15 @@ Result<Founding> found_cluster(const Founder &founder, const BootstrapTokens &to
 {
 	const std::int64_t now_s = now_ms / 1000;
 	const std::string cluster_id = crypto::random_uuid();
-	auto endpoint = parse_node_endpoint(founder.endpoint);
-	if (!endpoint)
-		return tl::unexpected(std::move(endpoint.error()));
-	auto public_key = crypto::public_key_of(founder.key_pem);
-	if (!public_key)
-		return tl::unexpected(std::move(public_key.error()));
-	auto ca = create_cluster_ca(cluster_id, now_s);
-	if (!ca)
-		return tl::unexpected(std::move(ca.error()));
-	auto certificate = certify_node(*ca, {cluster_id, founder.node_id, Role::voter}, {endpoint->host},
-					*public_key, now_s, founder.certificate_life_s);
-	if (!certificate)
-		return tl::unexpected(std::move(certificate.error()));
-	auto facts = crypto::certificate_facts(*certificate);
-	if (!facts)
-		return tl::unexpected(std::move(facts.error()));
+	auto endpoint = NW_TRY(parse_node_endpoint(founder.endpoint));
+	auto public_key = NW_TRY(crypto::public_key_of(founder.key_pem));
+	auto ca = NW_TRY(create_cluster_ca(cluster_id, now_s));
+	auto certificate =
+		NW_TRY(certify_node(ca, {cluster_id, founder.node_id, Role::voter}, {endpoint.host},
+				    public_key, now_s, founder.certificate_life_s));
+	auto facts = NW_TRY(crypto::certificate_facts(certificate));
 	const RootKey root = founder.root_key ? *founder.root_key : RootKey::random();
-	auto own_copy = root_key_for_node(root, founder.node_id, *public_key);
-	if (!own_copy)
-		return tl::unexpected(std::move(own_copy.error()));
+	auto own_copy = NW_TRY(root_key_for_node(root, founder.node_id, public_key));
 
 	const std::uint64_t raft_id = raft_id_of(cluster_id, founder.node_id, founder.incarnation);
 	const NodeRecord record{founder.node_id,
@@ -110,9 +95,9 @@ Result<Founding> found_cluster(const Founder &founder, const BootstrapTokens &to
 				Role::voter,
 				NodeStatus::active,
 				founder.endpoint,
-				*public_key,
-				facts->serial,
-				facts->leaf.validity.until_s,
+				public_key,
+				facts.serial,
+				facts.leaf.validity.until_s,
 				founder.instance_id,
 				"",
 				now_ms};
@@ -121,17 +106,17 @@ Result<Founding> found_cluster(const Founder &founder, const BootstrapTokens &to
 		first(key::ca_certificate),
 		state::put(std::string(key::cluster_id), cluster_id),
 		state::put(std::string(key::feature_level), text(feature_level)),
-		state::put(std::string(key::ca_certificate), ca->certificate_pem),
+		state::put(std::string(key::ca_certificate), ca.certificate_pem),
 		state::put(node_key(founder.node_id), to_json(record)),
-		state::put(text(key::node_root_keys, founder.node_id), *own_copy),
+		state::put(text(key::node_root_keys, founder.node_id), own_copy),
 	};
-	for (auto &operation : put_sealed(root, key::ca_key, 0, ca->key_pem))
+	for (auto &operation : put_sealed(root, key::ca_key, 0, ca.key_pem))
 		operations.push_back(std::move(operation));
 	for (auto &operation : plan_reseal(root, tokens, {}).operations)
 		if (operation.kind == state::Operation::Kind::put) // a new cluster replaces any earlier copy
 			operations.push_back(std::move(operation));
-	return Founding{cluster_id, raft_id, root,
-			TlsFiles{founder.key_pem, *certificate, ca->certificate_pem}, std::move(operations)};
+	return Founding{cluster_id, raft_id, root, TlsFiles{founder.key_pem, certificate, ca.certificate_pem},
+			std::move(operations)};
 }
 
 } // namespace neuwerk::cluster

@@ -19,8 +19,7 @@ public:
 	}
 	[[nodiscard]] Result<> write(state::Write write) override
 	{
-		if (auto written = store_.write(std::move(write)); !written)
-			return tl::unexpected(std::move(written.error()));
+		NW_TRY(store_.write(std::move(write)));
 		return {};
 	}
 

@@ -31,8 +31,7 @@ bool is_version_4(std::string_view canonical)
 Result<> create(Files &files, const std::string &path, std::string_view content)
 {
 	const std::string directory = directory_of(path);
-	if (auto made = make_directories(directory); !made)
-		return made;
+	NW_TRY(make_directories(directory));
 	return write_whole(files, path, content, private_mode);
 }
 
@@ -75,16 +74,13 @@ std::string name_before_reset(const std::string &directory)
 
 Result<std::string> load_or_create_node_id(Files &files, const std::string &path)
 {
-	auto content = read_if_there(files, path);
-	if (!content)
-		return tl::unexpected(std::move(content.error()));
-	if (!*content) {
+	auto content = NW_TRY(read_if_there(files, path));
+	if (!content) {
 		std::string made = crypto::random_uuid();
-		if (auto written = create(files, path, made + "\n"); !written)
-			return tl::unexpected(std::move(written.error()));
+		NW_TRY(create(files, path, made + "\n"));
 		return made;
 	}
-	auto id = crypto::canonical_uuid(trimmed(**content));
+	auto id = crypto::canonical_uuid(trimmed(*content));
 	if (!id || !is_version_4(*id))
 		return fail(ErrorKind::invalid_argument,
 			    text("invalid node id: ", path,
@@ -96,19 +92,16 @@ Result<std::string> load_or_create_node_id(Files &files, const std::string &path
 Result<std::uint64_t> begin_incarnation(Files &files, const std::string &path)
 {
 	const std::uint64_t made = random_incarnation();
-	if (auto written = create(files, path, text(made, '\n')); !written)
-		return tl::unexpected(std::move(written.error()));
+	NW_TRY(create(files, path, text(made, '\n')));
 	return made;
 }
 
 Result<std::uint64_t> load_or_create_incarnation(Files &files, const std::string &path)
 {
-	auto content = read_if_there(files, path);
+	auto content = NW_TRY(read_if_there(files, path));
 	if (!content)
-		return tl::unexpected(std::move(content.error()));
-	if (!*content)
 		return begin_incarnation(files, path);
-	auto number = parse_number(trimmed(**content), UINT64_MAX);
+	auto number = parse_number(trimmed(*content), UINT64_MAX);
 	if (!number || *number == 0)
 		return fail(ErrorKind::invalid_argument,
 			    text("invalid incarnation: ", path,
@@ -128,8 +121,7 @@ std::uint64_t raft_id_of(std::string_view cluster_id, std::string_view node_id, 
 
 Result<> save_tls(Files &files, const std::string &directory, const TlsFiles &tls)
 {
-	if (auto made = make_private_directory(directory); !made)
-		return made;
+	NW_TRY(make_private_directory(directory));
 	const struct {
 		const char *name;
 		const std::string &content;
@@ -140,9 +132,7 @@ Result<> save_tls(Files &files, const std::string &directory, const TlsFiles &tl
 		{"/node.crt", tls.certificate_pem, public_mode},
 	};
 	for (const auto &part : parts)
-		if (auto written = write_whole(files, directory + part.name, part.content, part.mode);
-		    !written)
-			return written;
+		NW_TRY(write_whole(files, directory + part.name, part.content, part.mode));
 	return {};
 }
 
@@ -170,19 +160,15 @@ Result<std::optional<TlsFiles>> load_tls(Files &files, const std::string &direct
 Result<Enrolled> check_enrolled(const TlsFiles &tls, std::string_view node_id, std::uint64_t incarnation,
 				std::int64_t now_s)
 {
-	auto facts = crypto::certificate_facts(tls.certificate_pem);
-	if (!facts)
-		return tl::unexpected(std::move(facts.error()));
-	auto subject = subject_of(*facts);
-	if (!subject)
-		return tl::unexpected(std::move(subject.error()));
-	if (subject->node_id != node_id)
-		return fail(ErrorKind::forbidden, text("node certificate: it is about node ",
-						       subject->node_id, ", this is ", node_id));
+	auto facts = NW_TRY(crypto::certificate_facts(tls.certificate_pem));
+	auto subject = NW_TRY(subject_of(facts));
+	if (subject.node_id != node_id)
+		return fail(ErrorKind::forbidden, text("node certificate: it is about node ", subject.node_id,
+						       ", this is ", node_id));
 	if (auto checked = crypto::check_signed_by(tls.certificate_pem, tls.ca_pem, now_s); !checked)
 		return fail(ErrorKind::forbidden,
-			    text("node ", checked.error().what, ": serial ", facts->serial));
-	return Enrolled{subject->cluster_id, raft_id_of(subject->cluster_id, node_id, incarnation)};
+			    text("node ", checked.error().what, ": serial ", facts.serial));
+	return Enrolled{subject.cluster_id, raft_id_of(subject.cluster_id, node_id, incarnation)};
 }
 
 Result<std::string> reset_identity(Files &files, const IdentityPaths &paths)
@@ -190,10 +176,8 @@ Result<std::string> reset_identity(Files &files, const IdentityPaths &paths)
 	std::string set_aside;
 	if (is_there(paths.store_directory)) {
 		set_aside = name_before_reset(paths.store_directory);
-		if (auto moved = files.rename(paths.store_directory, set_aside); !moved)
-			return tl::unexpected(std::move(moved.error()));
-		if (auto synced = files.sync_directory(directory_of(paths.store_directory)); !synced)
-			return tl::unexpected(std::move(synced.error()));
+		NW_TRY(files.rename(paths.store_directory, set_aside));
+		NW_TRY(files.sync_directory(directory_of(paths.store_directory)));
 	}
 	std::vector<std::string> forgotten = paths.other_files;
 	for (const char *name : {"/node.crt", "/node.key", "/ca.crt"})
@@ -203,10 +187,8 @@ Result<std::string> reset_identity(Files &files, const IdentityPaths &paths)
 	for (const auto &path : forgotten) {
 		if (!is_there(path))
 			continue;
-		if (auto removed = files.remove(path); !removed)
-			return tl::unexpected(std::move(removed.error()));
-		if (auto synced = files.sync_directory(directory_of(path)); !synced)
-			return tl::unexpected(std::move(synced.error()));
+		NW_TRY(files.remove(path));
+		NW_TRY(files.sync_directory(directory_of(path)));
 	}
 	return set_aside;
 }

@@ -116,8 +116,7 @@ Result<NodeRecord> node_record_of(const state::Record &record)
 		fields.refuse("status");
 	if (node_key(node.node_id) != record.key)
 		fields.refuse("node_id");
-	if (auto checked = fields.check(); !checked)
-		return tl::unexpected(std::move(checked.error()));
+	NW_TRY(fields.check());
 	return node;
 }
 
@@ -125,10 +124,8 @@ Result<std::vector<NodeRecord>> node_records_of(const std::vector<state::Record>
 {
 	std::vector<NodeRecord> nodes;
 	for (const auto &record : records) {
-		auto node = node_record_of(record);
-		if (!node)
-			return tl::unexpected(std::move(node.error()));
-		nodes.push_back(std::move(*node));
+		auto node = NW_TRY(node_record_of(record));
+		nodes.push_back(std::move(node));
 	}
 	return nodes;
 }
@@ -153,27 +150,23 @@ bool is_same_endpoint(std::string_view one, std::string_view other)
 Result<std::vector<state::Operation>> plan_activation(const state::Record &record, std::uint64_t raft_id,
 						      std::int64_t now_ms, const Formers &formers)
 {
-	auto node = node_record_of(record);
-	if (!node)
-		return tl::unexpected(std::move(node.error()));
-	if (node->raft_id != raft_id || node->status == NodeStatus::removed)
+	auto node = NW_TRY(node_record_of(record));
+	if (node.raft_id != raft_id || node.status == NodeStatus::removed)
 		return fail(ErrorKind::conflict,
-			    text("node ", node->node_id, ": raft id ", raft_id, " is not the one of its ",
-				 name_of(node->status), " record, ", node->raft_id,
+			    text("node ", node.node_id, ": raft id ", raft_id, " is not the one of its ",
+				 name_of(node.status), " record, ", node.raft_id,
 				 ": it has since rejoined or been removed"));
 	std::vector<state::Operation> operations{state::require(record.key, record.revision)};
-	retire_predecessors(*node, formers.spared, now_ms, operations);
+	retire_predecessors(node, formers.spared, now_ms, operations);
 	for (const state::Record &former : formers.evicted) {
-		const auto eviction = plan_eviction(
-			former, text("replaced by node ", node->node_id, ", which joined at its address"),
-			now_ms, formers.spared);
-		if (!eviction)
-			return eviction;
-		operations.insert(operations.end(), eviction->begin(), eviction->end());
+		const auto eviction = NW_TRY(plan_eviction(
+			former, text("replaced by node ", node.node_id, ", which joined at its address"),
+			now_ms, formers.spared));
+		operations.insert(operations.end(), eviction.begin(), eviction.end());
 	}
-	node->status = NodeStatus::active;
-	node->replaces_raft_ids.clear();
-	operations.push_back(state::put(record.key, to_json(*node)));
+	node.status = NodeStatus::active;
+	node.replaces_raft_ids.clear();
+	operations.push_back(state::put(record.key, to_json(node)));
 	return operations;
 }
 
@@ -181,18 +174,16 @@ Result<std::vector<state::Operation>> plan_eviction(const state::Record &record,
 						    std::int64_t now_ms,
 						    const std::vector<std::uint64_t> &spared)
 {
-	auto node = node_record_of(record);
-	if (!node)
-		return tl::unexpected(std::move(node.error()));
+	auto node = NW_TRY(node_record_of(record));
 	std::vector<state::Operation> operations{
 		state::require(record.key, record.revision),
-		retire(node->raft_id, node->node_id, now_ms),
-		revoke({node->serial, node->node_id, std::string(reason), now_ms, node->not_after_s}),
-		state::erase(text(key::node_root_keys, node->node_id)),
+		retire(node.raft_id, node.node_id, now_ms),
+		revoke({node.serial, node.node_id, std::string(reason), now_ms, node.not_after_s}),
+		state::erase(text(key::node_root_keys, node.node_id)),
 	};
-	retire_predecessors(*node, spared, now_ms, operations);
-	node->status = NodeStatus::removed;
-	operations.push_back(state::put(record.key, to_json(*node)));
+	retire_predecessors(node, spared, now_ms, operations);
+	node.status = NodeStatus::removed;
+	operations.push_back(state::put(record.key, to_json(node)));
 	return operations;
 }
 

@@ -32,8 +32,7 @@ Result<Revocation> revocation_of(const state::Record &record)
 	Revocation revocation{std::string(serial_of(record.key)), fields.text("node_id"),
 			      fields.text("reason"), fields.number("revoked_ms"),
 			      fields.number("not_after_s")};
-	if (auto checked = fields.check(); !checked)
-		return tl::unexpected(std::move(checked.error()));
+	NW_TRY(fields.check());
 	return revocation;
 }
 

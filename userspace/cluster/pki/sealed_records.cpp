@@ -89,8 +89,7 @@ Result<std::string> open_record(const RootKey &root, const state::Record &record
 	const std::string sealed = fields.decoded("sealed", crypto::from_base64);
 	if (fields.number("v") != format || nonce.size() != nonce_bytes)
 		fields.refuse("v");
-	if (auto checked = fields.check(); !checked)
-		return tl::unexpected(std::move(checked.error()));
+	NW_TRY(fields.check());
 	std::string derived = record_key(root, record.key);
 	auto opened = crypto::aead_open(derived, nonce, record_binding(record.key, record.revision), sealed,
 					crypto::Cipher::aes_256_gcm);
@@ -111,13 +110,11 @@ std::vector<state::Operation> put_sealed(const RootKey &root, std::string_view k
 Result<std::string> root_key_for_node(const RootKey &root, std::string_view node_id,
 				      std::string_view public_key)
 {
-	auto sealed = crypto::seal_to(public_key, node_label, node_copy_key(node_id), root.bytes());
-	if (!sealed)
-		return tl::unexpected(std::move(sealed.error()));
+	auto sealed = NW_TRY(crypto::seal_to(public_key, node_label, node_copy_key(node_id), root.bytes()));
 	return json_fields::Writer()
 		.set("v", format)
 		.set("public_key_sha256", crypto::to_hex(crypto::sha256(public_key)))
-		.set("sealed", crypto::to_base64(*sealed))
+		.set("sealed", crypto::to_base64(sealed))
 		.json();
 }
 
@@ -128,8 +125,7 @@ Result<RootKey> root_key_of_node(std::string_view node_id, std::string_view key_
 	const std::string sealed = fields.decoded("sealed", crypto::from_base64);
 	if (fields.number("v") != format)
 		fields.refuse("v");
-	if (auto checked = fields.check(); !checked)
-		return tl::unexpected(std::move(checked.error()));
+	NW_TRY(fields.check());
 	auto opened = crypto::open_sealed(key_pem, node_label, key, sealed);
 	if (!opened && opened.error().kind == ErrorKind::corrupt)
 		return does_not_open(key, "node.key is not the key that it was sealed to, or altered bytes");
@@ -164,8 +160,7 @@ Result<RootKey> root_key_of_token(const BootstrapToken &token, std::string_view 
 	const std::string sealed = fields.decoded("sealed", crypto::from_base64);
 	if (fields.number("v") != format || nonce.size() != nonce_bytes)
 		fields.refuse("v");
-	if (auto checked = fields.check(); !checked)
-		return tl::unexpected(std::move(checked.error()));
+	NW_TRY(fields.check());
 	std::string derived = crypto::hkdf_sha256(salt, token.secret, token_label, root_key_bytes);
 	auto opened = crypto::aead_open(derived, nonce, key, sealed, crypto::Cipher::aes_256_gcm);
 	crypto::wipe(derived);

@@ -80,8 +80,7 @@ Result<ToldMargin> told_margin_of(const state::Record &record)
 	ToldMargin told{.leader = fields.decimal("leader"),
 			.term = fields.decimal("term"),
 			.margin = {fields.decimal("losses"), fields.text("warning")}};
-	if (auto checked = fields.check(); !checked)
-		return tl::unexpected(std::move(checked.error()));
+	NW_TRY(fields.check());
 	return told;
 }
 

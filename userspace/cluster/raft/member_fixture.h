@@ -86,10 +86,7 @@ public:
 	}
 	Result<> start(int number, std::vector<std::string> seeds = {})
 	{
-		auto started = Member::start(options(number, std::move(seeds)), files);
-		if (!started)
-			return tl::unexpected(started.error());
-		members[number] = std::move(*started);
+		members[number] = NW_TRY(Member::start(options(number, std::move(seeds)), files));
 		return {};
 	}
 	void must_start(int number, std::vector<std::string> seeds = {})

@@ -165,8 +165,7 @@ Result<> Member::State::find_way_back()
 		if (!options.wait(std::chrono::milliseconds(0)) || !goes_on_after(period))
 			return fail(ErrorKind::unavailable, text("stopped: ", fault));
 	}
-	if (auto counted = lives->count_again(); !counted)
-		return counted;
+	NW_TRY(lives->count_again());
 	log::info("every voter was here: this node has what all of them know, and its vote counts again");
 	speak({});
 	is_returning = false;

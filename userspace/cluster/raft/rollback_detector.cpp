@@ -97,8 +97,7 @@ void LifeKeeper::forget_locked(const std::string &why)
 Result<> LifeKeeper::count_again()
 {
 	const std::lock_guard lock(mutex_);
-	if (auto removed = remove_rollback_marker(parts_.files, parts_.directory); !removed)
-		return removed;
+	NW_TRY(remove_rollback_marker(parts_.files, parts_.directory));
 	fault_.clear();
 	is_rolled_back_ = false;
 	return {};

@@ -71,10 +71,8 @@ Result<> save_start_history(Files &files, const std::string &data_directory,
 Result<> remember_in_boot(Files &files, const std::string &data_directory, const std::string &path,
 			  consensus::NodeId raft_id)
 {
-	const auto lives = load_start_history(files, data_directory);
-	if (!lives)
-		return tl::unexpected(lives.error());
-	const consensus::StartId life = lives->newest();
+	const auto lives = NW_TRY(load_start_history(files, data_directory));
+	const consensus::StartId life = lives.newest();
 	return write_whole(files, path, text(raft_id, ' ', life.number, ' ', life.mark, '\n'), private_mode);
 }
 

@@ -51,13 +51,11 @@ Result<std::string> Client::region_of(Service service)
 	const std::scoped_lock lock(mutex_);
 	if (!own_region_.empty())
 		return own_region_;
-	auto found = metadata().read("placement/region");
-	if (!found)
-		return found;
-	if (!is_region(*found))
+	auto found = NW_TRY(metadata().read("placement/region"));
+	if (!is_region(found))
 		return fail(ErrorKind::unavailable,
 			    "instance metadata: the region is malformed; set cloud.aws.region");
-	return own_region_ = *found;
+	return own_region_ = found;
 }
 
 Result<std::string> Client::endpoint_of(Service service, std::string_view prefix)
@@ -88,18 +86,14 @@ Result<Credentials> Client::credentials(bool were_rejected)
 
 Result<api::OutboundResponse> Client::send_once(Service service, api::OutboundRequest request, bool is_retry)
 {
-	const auto place = region_of(service);
-	if (!place)
-		return tl::unexpected(place.error());
-	const auto role = credentials(is_retry);
-	if (!role)
-		return tl::unexpected(role.error());
-	request.headers.push_back("x-amz-security-token: " + role->session_token);
+	const auto place = NW_TRY(region_of(service));
+	const auto role = NW_TRY(credentials(is_retry));
+	request.headers.push_back("x-amz-security-token: " + role.session_token);
 	request.redirect_limit_count = 0; // libcurl would send that header to the next host too.
 	request.is_cancelled = deps_.is_cancelled;
 	return deps_.fetch(request, {.needs_length = true,
-				     .signing = api::AwsSigning{*place, name_of(service), role->access_key_id,
-								role->secret_key}});
+				     .signing = api::AwsSigning{place, name_of(service), role.access_key_id,
+								role.secret_key}});
 }
 
 Result<api::OutboundResponse> Client::send(Service service, const api::OutboundRequest &request)

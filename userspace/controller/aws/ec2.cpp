@@ -1,6 +1,7 @@
 // Encodes a request as a form, and classifies the errors of EC2.
 #include "controller/aws/ec2.h"
 
+#include "base/percent_encoding.h"
 #include "base/printable.h"
 #include "base/text.h"
 
@@ -28,7 +29,7 @@ std::string form_encoded(std::string_view value)
 {
 	std::string encoded;
 	for (const char each : value)
-		encoded += each == ' ' ? "+" : api::escape_query_value({&each, 1});
+		encoded += each == ' ' ? "+" : percent_encoded({&each, 1});
 	return encoded;
 }
 
@@ -133,11 +134,9 @@ Ec2Result<> list_ec2(Client &client, const Ec2Request &request,
 {
 	Ec2Request next = request;
 	for (std::size_t page_count = 0; page_count < ec2_page_limit_count; page_count++) {
-		const auto page = call_ec2(client, next);
-		if (!page)
-			return tl::unexpected(page.error());
-		read_page(*page);
-		const std::string token = page->text_of("nextToken");
+		const auto page = NW_TRY(call_ec2(client, next));
+		read_page(page);
+		const std::string token = page.text_of("nextToken");
 		if (token.empty())
 			return {};
 		next = request;

@@ -52,13 +52,12 @@ Result<std::string> Metadata::send(const std::string &path, const std::string &h
 Result<std::string> Metadata::read(std::string_view path)
 {
 	if (token_.empty()) {
-		auto token = send("/latest/api/token",
-				  text("X-aws-ec2-metadata-token-ttl-seconds: ", token_lifetime_s), true);
-		if (!token)
-			return token;
-		if (!fits_in_header(*token))
+		auto token =
+			NW_TRY(send("/latest/api/token",
+				    text("X-aws-ec2-metadata-token-ttl-seconds: ", token_lifetime_s), true));
+		if (!fits_in_header(token))
 			return metadata_error("the session token is malformed");
-		token_ = std::move(*token);
+		token_ = std::move(token);
 	}
 	return send(text("/latest/meta-data/", path), "X-aws-ec2-metadata-token: " + token_, false);
 }

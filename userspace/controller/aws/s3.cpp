@@ -1,6 +1,7 @@
 // Builds the URL of an object, and explains the errors of S3.
 #include "controller/aws/s3.h"
 
+#include "base/percent_encoding.h"
 #include "base/crypto/crypto.h"
 #include "base/text.h"
 
@@ -17,7 +18,7 @@ std::string path_of(std::string_view key)
 {
 	std::string path;
 	for (const char each : key)
-		path += each == '/' ? "/" : api::escape_query_value({&each, 1});
+		path += each == '/' ? "/" : percent_encoded({&each, 1});
 	return path;
 }
 
@@ -69,12 +70,10 @@ Result<api::OutboundResponse> get_object(Client &client, const S3Object &object,
 	// The wildcard certificate of S3 does not match a bucket whose name has a dot.
 	const bool is_in_path = !client.settings().of(Service::s3).endpoint.empty() ||
 				object.bucket.find('.') != std::string::npos;
-	const auto endpoint = client.endpoint_of(Service::s3, is_in_path ? "" : object.bucket + '.');
-	if (!endpoint)
-		return tl::unexpected(endpoint.error());
-	request.url = text(*endpoint, is_in_path ? '/' + object.bucket : "", '/', path_of(object.key));
+	const auto endpoint = NW_TRY(client.endpoint_of(Service::s3, is_in_path ? "" : object.bucket + '.'));
+	request.url = text(endpoint, is_in_path ? '/' + object.bucket : "", '/', path_of(object.key));
 	if (!object.version.empty())
-		request.url += text(version_mark, api::escape_query_value(object.version));
+		request.url += text(version_mark, percent_encoded(object.version));
 	// S3 requires this header, and libcurl 7.88 does not add it.
 	request.headers.push_back("x-amz-content-sha256: " + crypto::to_hex(crypto::sha256("")));
 	auto response = client.send(Service::s3, request);

@@ -33,8 +33,7 @@ Result<> Registry::start(Phase last)
 	for (; step_count_ < (static_cast<std::size_t>(last) + 1) * count; step_count_++) {
 		begun_count_ = std::min(step_count_ + 1, count);
 		const auto phase = static_cast<Phase>(step_count_ / count);
-		if (auto started = components_[step_count_ % count]->start(phase); !started)
-			return started;
+		NW_TRY(components_[step_count_ % count]->start(phase));
 	}
 	return {};
 }

@@ -66,11 +66,10 @@ public:
 	}
 	Result<> swap_policy(const PolicySwap &swap, const std::function<Result<>()> &activate) override
 	{
-		return trace_.record(text("prepare-", name, swap.generation)).and_then([&] {
-			auto activated = activate();
-			(void)trace_.record(text(activated ? "keep-" : "undo-", name));
-			return activated;
-		});
+		NW_TRY(trace_.record(text("prepare-", name, swap.generation)));
+		auto activated = activate();
+		(void)trace_.record(text(activated ? "keep-" : "undo-", name));
+		return activated;
 	}
 
 	bool is_up = false;

@@ -122,22 +122,19 @@ ConfigKeys all_keys(Config &config, ConfigDraft &draft)
 // Returns the lines of the keys that the file has.
 Result<ConfigReader::Written> read_all(std::string_view yaml, Config &config, ConfigDraft &draft)
 {
-	auto top = ConfigReader::parse(yaml);
-	if (!top)
-		return tl::unexpected(top.error());
+	auto top = NW_TRY(ConfigReader::parse(yaml));
 	config.dataplane.sizes.flow_lines_max = NW_FLOW_LINES_MAX; // also without the section
 	const ConfigKeys keys = all_keys(config, draft);
-	read_keys(*top, keys);
+	read_keys(top, keys);
 	// Errors in single keys are reported before conflicts between keys.
-	if (const auto read = top->finish(); !read)
-		return tl::unexpected(read.error());
+	NW_TRY(top.finish());
 	config.passes_requests = draft.passes_requests.value_or(true);
 	for (const NatGroup &group : config.dataplane.nat.groups)
 		config.policy.nat_groups.push_back(group.name);
 	for (const ConfigKey &key : keys)
-		if (key.options.status == KeyStatus::ignored && top->written().contains(key.path))
+		if (key.options.status == KeyStatus::ignored && top.written().contains(key.path))
 			config.warnings.push_back(text(key.path, " has no effect (line ",
-						       top->written().at(key.path), "): ", key.meaning));
+						       top.written().at(key.path), "): ", key.meaning));
 	add_host_service_warnings(config);
 	for (const UplinkNat &uplink : config.dataplane.uplinks)
 		if (uplink.is_shared && uplink.is_default)
@@ -145,11 +142,11 @@ Result<ConfigReader::Written> read_all(std::string_view yaml, Config &config, Co
 				text("dataplane.snat: the outside port ", uplink.interface,
 				     " uses this address too, so its network must route it back: set `snat: "
 				     "auto` or `snat: shared` on that port"));
-	check_together(*top, config);
-	return top->finish()
-		.and_then([&] { return settle_cluster(draft.cluster, config); })
-		.and_then([&] { return settle_records(draft.is_records_key_set, config); })
-		.map([&] { return top->written(); });
+	check_together(top, config);
+	NW_TRY(top.finish());
+	NW_TRY(settle_cluster(draft.cluster, config));
+	NW_TRY(settle_records(draft.is_records_key_set, config));
+	return top.written();
 }
 
 // Reads the file and passes its text to `parse`.
@@ -158,10 +155,8 @@ Result<Out> read_file(Files &files, const std::string &path, const ClusterFlags 
 		      ConfigSections sections,
 		      Result<Out> (*parse)(std::string_view, const ClusterFlags &, ConfigSections))
 {
-	const auto yaml = files.read(path);
-	if (!yaml)
-		return tl::unexpected(yaml.error());
-	auto out = parse(*yaml, flags, sections);
+	const auto yaml = NW_TRY(files.read(path));
+	auto out = parse(yaml, flags, sections);
 	if (!out && out.error().cause != ErrorCause::invalid_flag)
 		return refuse(text(path, ": ", out.error().what));
 	return out;

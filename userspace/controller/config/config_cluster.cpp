@@ -148,8 +148,7 @@ void complete(ClusterConfig &cluster, const std::string &state)
 
 Result<> settle_cluster(ClusterKeys &keys, Config &config)
 {
-	if (const auto laid = lay_over(config.flags, keys); !laid)
-		return laid;
+	NW_TRY(lay_over(config.flags, keys));
 	settle_distribution(keys, config);
 	const std::string name = switch_of(keys);
 	if (name.empty())

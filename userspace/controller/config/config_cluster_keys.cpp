@@ -37,8 +37,7 @@ Result<std::string> parse_seed(const std::string &written)
 		return std::vector<cluster::ServiceTarget>{
 			{.host = "a.service", .port = 1, .priority = 0, .weight = 0}};
 	};
-	if (const auto unfolded = cluster::unfold_seeds({written}, no_dns); !unfolded)
-		return tl::unexpected(unfolded.error());
+	NW_TRY(cluster::unfold_seeds({written}, no_dns));
 	return written;
 }
 

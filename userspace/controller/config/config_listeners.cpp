@@ -135,8 +135,7 @@ Result<Listeners> listeners_of(const Config &config, std::optional<Address> mana
 	listeners.external_url = config.http.external_url.empty()
 					 ? text("https://", format_endpoint(listeners.advertise))
 					 : config.http.external_url;
-	if (const auto guarded = guard(listeners.metrics, config.metrics.allow_public_bind); !guarded)
-		return tl::unexpected(guarded.error());
+	NW_TRY(guard(listeners.metrics, config.metrics.allow_public_bind));
 	// The server's own addresses come first, then the names that the operator adds.
 	listeners.tls_names = {format_address(address), format_address(listeners.advertise.address)};
 	if (!listeners.http.address.is_unspecified())

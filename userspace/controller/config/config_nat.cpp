@@ -22,15 +22,13 @@ std::string yaml_addresses(const std::vector<Address> &addresses)
 
 Result<> add_external_address(const std::string &written, std::vector<Address> &out)
 {
-	const auto address = parse_ipv4(written);
-	if (!address)
-		return tl::unexpected(address.error());
-	const std::uint32_t first_octet = address->to_ipv4() >> 24;
-	if (first_octet == 0 || first_octet >= 224 || address->is_loopback())
+	const auto address = NW_TRY(parse_ipv4(written));
+	const std::uint32_t first_octet = address.to_ipv4() >> 24;
+	if (first_octet == 0 || first_octet >= 224 || address.is_loopback())
 		return refuse(text('\'', written, "' is not a valid unicast address"));
-	if (std::ranges::count(out, *address) != 0)
+	if (std::ranges::count(out, address) != 0)
 		return refuse(text('\'', written, "' is listed twice"));
-	out.push_back(*address);
+	out.push_back(address);
 	return {};
 }
 

@@ -122,18 +122,13 @@ ConfigReader::~ConfigReader() = default;
 
 Result<ConfigReader> ConfigReader::parse(std::string_view bytes)
 {
-	if (const auto fits = yaml::check_file_size(bytes.size()); !fits)
-		return tl::unexpected(fits.error());
+	NW_TRY(yaml::check_file_size(bytes.size()));
 	std::string converted;
-	const auto decoded = utf8_of(bytes, converted);
-	if (!decoded)
-		return tl::unexpected(decoded.error());
-	const auto root = is_toml(*decoded) ? tree_of_toml(*decoded) : tree_of_yaml(*decoded);
-	if (!root)
-		return tl::unexpected(root.error());
+	const auto decoded = NW_TRY(utf8_of(bytes, converted));
+	const auto root = NW_TRY(is_toml(decoded) ? tree_of_toml(decoded) : tree_of_yaml(decoded));
 	auto node = std::make_unique<Node>();
-	node->text_of_file = std::make_shared<const std::string>(*decoded);
-	node->root = with_gateway_defaults(*root);
+	node->text_of_file = std::make_shared<const std::string>(decoded);
+	node->root = with_gateway_defaults(root);
 	node->mapping = node->root.get();
 	return ConfigReader(std::move(node));
 }

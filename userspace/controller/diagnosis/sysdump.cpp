@@ -80,9 +80,7 @@ void collect_interfaces(const SysdumpSources &sources, SysdumpCollector &collect
 
 Result<std::string> sysdump(const SysdumpSources &sources)
 {
-	const auto records = sources.store.list("");
-	if (!records)
-		return tl::unexpected(records.error());
+	const auto records = NW_TRY(sources.store.list(""));
 	SysdumpCollector collector(sources);
 	for (const std::string &directory : sources.directories)
 		collector.tree(directory);
@@ -97,7 +95,7 @@ Result<std::string> sysdump(const SysdumpSources &sources)
 		collector.answer(answer);
 	if (sources.cluster)
 		collector.answer({"summary/cluster.json", sources.cluster});
-	add_summaries(sources, *records, collector);
+	add_summaries(sources, records, collector);
 	return collector.finish();
 }
 

@@ -93,18 +93,14 @@ Result<> remove_advertised_routes(const DataPortState &port)
 {
 	std::vector<RouteHop> hops;
 	const auto add = [&](const netlink::Message &route) { add_candidates(route, port.index, hops); };
-	if (const auto listed = netlink::dump_matching(netlink::route_dump(port.index, AF_INET6), add);
-	    !listed)
-		return tl::unexpected(listed.error());
+	NW_TRY(netlink::dump_matching(netlink::route_dump(port.index, AF_INET6), add));
 	for (const RouteHop &hop : hops) {
 		const std::string route =
 			text(format_address(hop.destination.address), '/', int{hop.destination.length},
 			     " via ", format_address(hop.gateway));
 		const auto removed =
-			netlink::change(removal_of(hop, port.index), {ESRCH}, "remove route", route);
-		if (!removed)
-			return tl::unexpected(removed.error());
-		if (*removed)
+			NW_TRY(netlink::change(removal_of(hop, port.index), {ESRCH}, "remove route", route));
+		if (removed)
 			log::warning(text("removed the route ", route,
 					  ": it came from a router advertisement on the inside port ",
 					  port.interface));

@@ -38,21 +38,17 @@ Result<ForwardedRoute> route_of_clients(const DataplaneConfig &config, const Fac
 // An appliance may serve some networks behind a gateway and have no default route, or have it elsewhere.
 Result<Search> search(const DataplaneConfig &config, const Facts &facts, Routes &routes, IpFamily family)
 {
-	auto found = route_of_clients(config, facts, routes, family);
-	if (!found)
-		return tl::unexpected(found.error());
-	if (found->route && may_leave_by(config, facts, found->route->index))
-		return Search{std::move(found->route)};
+	auto found = NW_TRY(route_of_clients(config, facts, routes, family));
+	if (found.route && may_leave_by(config, facts, found.route->index))
+		return Search{std::move(found.route)};
 	for (const DataPortState &port : facts) {
-		if (!may_leave_by(config, facts, port.index) || !found->rule.empty())
+		if (!may_leave_by(config, facts, port.index) || !found.rule.empty())
 			continue;
-		const auto gateway = routes.gateway_on(port.index, false, family);
-		if (!gateway)
-			return tl::unexpected(gateway.error());
-		if (*gateway)
-			return Search{Route{port.interface, port.index, **gateway}};
+		const auto gateway = NW_TRY(routes.gateway_on(port.index, false, family));
+		if (gateway)
+			return Search{Route{port.interface, port.index, *gateway}};
 	}
-	return Search{{}, std::move(*found)};
+	return Search{{}, std::move(found)};
 }
 
 std::string missing_route_fault(const std::string &outside, const ForwardedRoute &other, IpFamily family)
@@ -77,20 +73,18 @@ std::string missing_route_fault(const std::string &outside, const ForwardedRoute
 Result<EgressStatus> check_family(const DataplaneConfig &config, const Facts &facts, Routes &routes,
 				  GatewayWatch &watch, Instant now, IpFamily family)
 {
-	const auto found = search(config, facts, routes, family);
-	if (!found)
-		return tl::unexpected(found.error());
+	const auto found = NW_TRY(search(config, facts, routes, family));
 	watch.stop_probing(family);
-	if (family == IpFamily::ipv6 && found->egress)
+	if (family == IpFamily::ipv6 && found.egress)
 		watch.note_ipv6_route();
-	const DataPortState *port = found->egress ? port_of(facts, found->egress->index) : nullptr;
+	const DataPortState *port = found.egress ? port_of(facts, found.egress->index) : nullptr;
 	if (const std::string fault = link_fault(port ? *port : outside_port_state(config, facts));
 	    !fault.empty())
 		return EgressStatus{"nothing leaves: " + fault, {}};
-	if (!found->egress)
-		return EgressStatus{missing_route_fault(outside_port(config).interface, found->other, family),
+	if (!found.egress)
+		return EgressStatus{missing_route_fault(outside_port(config).interface, found.other, family),
 				    {}};
-	const Route &egress = *found->egress;
+	const Route &egress = *found.egress;
 	const std::string by = text(family == IpFamily::ipv6 ? "IPv6 by " : "by ", egress.interface);
 	if (family == IpFamily::ipv4 && port && !config.uplinks.empty() &&
 	    default_pool(config, facts, *port).empty() && !is_untranslated(config, *port))
@@ -100,13 +94,11 @@ Result<EgressStatus> check_family(const DataplaneConfig &config, const Facts &fa
 	if (egress.gateway.is_unspecified() || (port && !port->has_neighbours))
 		return EgressStatus{{}, by};
 
-	const auto state = routes.neighbour(egress.index, egress.gateway);
-	if (!state)
-		return tl::unexpected(state.error());
-	if (*state == NeighbourState::unknown || *state == NeighbourState::failed)
+	const auto state = NW_TRY(routes.neighbour(egress.index, egress.gateway));
+	if (state == NeighbourState::unknown || state == NeighbourState::failed)
 		routes.keep_resolved(egress.index, egress.gateway);
 	const std::string gateway = format_address(egress.gateway);
-	if (watch.is_silent(egress, *state, now, family))
+	if (watch.is_silent(egress, state, now, family))
 		return EgressStatus{text("gateway ", gateway, " does not answer ",
 					 resolution_protocol(egress.gateway), " on ", egress.interface,
 					 ": check that the gateway is up and on this network"),

@@ -61,8 +61,7 @@ Result<> ensure_snat_address(const DataplaneConfig &config, const Facts &facts)
 			continue;
 		log::info(text("adding the SNAT address ", format_address(address), "/32 to ",
 			       outside.interface));
-		if (auto added = add_host_address(outside.index, address); !added)
-			return added;
+		NW_TRY(add_host_address(outside.index, address));
 	}
 	return {};
 }
@@ -88,11 +87,9 @@ Result<> remove_stale_snat_addresses(const DataplaneConfig &config, const Facts 
 		if (const DataPortState *outside = holder_of(address, config, facts)) {
 			log::info(text("removing the former SNAT address ", format_address(address), " from ",
 				       outside->interface));
-			if (auto removed = remove_host_address(outside->index, address); !removed)
-				return removed;
+			NW_TRY(remove_host_address(outside->index, address));
 		}
-		if (auto forgotten = before.forget(key_of_address(address)); !forgotten)
-			return forgotten;
+		NW_TRY(before.forget(key_of_address(address)));
 	}
 	return {};
 }
@@ -107,8 +104,7 @@ Result<> remove_snat_address(const DataplaneConfig &config, const Facts &facts, 
 		const DataPortState *outside = holder_of(address, config, facts);
 		if (!outside || before.recall(key_of_address(address)) == owned_by_host)
 			continue;
-		if (auto removed = remove_host_address(outside->index, address); !removed)
-			return removed;
+		NW_TRY(remove_host_address(outside->index, address));
 	}
 	return {};
 }

@@ -51,20 +51,16 @@ Result<bool> change_rules(routing::RuleChanges (*changes_of)(std::span<const net
 	const std::scoped_lock lock(mutex);
 	bool is_changed = false;
 	for (const std::uint8_t family : families) {
-		const auto all = netlink::list_rules(family, routing::rule_limit_count + 1);
-		if (!all)
-			return tl::unexpected(all.error());
-		const auto [additions, removals] = changes_of(*all);
-		if (const netlink::Rule *earlier = routing::first_earlier_rule(*all);
+		const auto all = NW_TRY(netlink::list_rules(family, routing::rule_limit_count + 1));
+		const auto [additions, removals] = changes_of(all);
+		if (const netlink::Rule *earlier = routing::first_earlier_rule(all);
 		    earlier && !additions.empty())
 			log::info(text("placing Neuwerk's routing rules before rule ", earlier->priority));
 		for (const auto &[rules, change] :
 		     {std::pair{&additions, &netlink::add_rule}, {&removals, &netlink::remove_rule}})
 			for (const netlink::Rule &rule : *rules) {
-				auto changed = change(family, rule);
-				if (!changed)
-					return changed;
-				is_changed |= *changed;
+				auto changed = NW_TRY(change(family, rule));
+				is_changed |= changed;
 			}
 	}
 	return is_changed;

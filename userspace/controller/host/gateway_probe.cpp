@@ -25,14 +25,12 @@ Result<NeighbourState> GatewayProbe::neighbour(std::uint32_t interface_index, Ad
 	const Instant now = now_();
 	if (now + timer_jitter < gateway.usable_until)
 		return NeighbourState::usable;
-	const auto entry = arp_.lookup(interface_index, address);
-	if (!entry)
-		return tl::unexpected(entry.error());
-	if (entry->is_fixed) {
+	const auto entry = NW_TRY(arp_.lookup(interface_index, address));
+	if (entry.is_fixed) {
 		gateway.usable_until = now + period;
 		return NeighbourState::usable;
 	}
-	const bool is_answered = gateway.asked == Instant{} || entry->confirmed_ago <= now - gateway.asked;
+	const bool is_answered = gateway.asked == Instant{} || entry.confirmed_ago <= now - gateway.asked;
 	if (is_answered)
 		gateway.asked = {};
 	const bool is_silent = !is_answered && now + timer_jitter - gateway.asked >= reply_timeout;
@@ -41,12 +39,12 @@ Result<NeighbourState> GatewayProbe::neighbour(std::uint32_t interface_index, Ad
 		if (is_answered)
 			gateway.asked = now;
 		gateway.next = now + (is_answered ? period : pause);
-		if (is_answered && entry->has_mac)
+		if (is_answered && entry.has_mac)
 			gateway.usable_until = gateway.next;
 	}
 	if (is_silent)
 		return NeighbourState::failed;
-	return entry->has_mac ? NeighbourState::usable : NeighbourState::resolving;
+	return entry.has_mac ? NeighbourState::usable : NeighbourState::resolving;
 }
 
 Routes &probed_routes()

@@ -106,10 +106,7 @@ Result<> change_port_settings(HostBefore &before, const std::string &interface)
 	// The parent of a macvlan would answer ARP for the port's addresses, and so take its traffic.
 	if (const auto nic = dataplane::inspect_nic(interface); nic && nic->driver == "macvlan")
 		for (const std::string &parent : nic->lower)
-			if (const auto changed = before.change(
-				    text("/proc/sys/net/ipv4/conf/", parent, "/arp_ignore"), "1");
-			    !changed)
-				return tl::unexpected(changed.error());
+			NW_TRY(before.change(text("/proc/sys/net/ipv4/conf/", parent, "/arp_ignore"), "1"));
 	return {};
 }
 
@@ -174,16 +171,14 @@ Result<Listeners> find_listeners(const Config &config)
 	const std::string &interface = config.management_interface;
 	if (interface.empty())
 		return listeners_of(config, std::nullopt);
-	const auto facts = read_port_states({interface});
-	if (!facts)
-		return tl::unexpected(facts.error());
-	if (facts->front().addresses.empty())
+	const auto facts = NW_TRY(read_port_states({interface}));
+	if (facts.front().addresses.empty())
 		return fail(ErrorKind::unavailable,
 			    text("bootstrap.management_interface: ", interface,
-				 facts->front().index == 0
+				 facts.front().index == 0
 					 ? " does not exist: see `ip link`"
 					 : " has no IPv4 address yet: check its DHCP lease"));
-	return listeners_of(config, facts->front().addresses.front().address);
+	return listeners_of(config, facts.front().addresses.front().address);
 }
 
 } // namespace neuwerk::daemon

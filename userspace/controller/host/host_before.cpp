@@ -52,17 +52,14 @@ HostBefore::HostBefore(Files &files, const std::string &state_directory, bool is
 
 Result<bool> HostBefore::change(const std::string &path, const std::string &content)
 {
-	const auto now = files_.read(path);
-	if (!now)
-		return tl::unexpected(now.error());
-	const std::string value = value_of(*now);
+	const auto now = NW_TRY(files_.read(path));
+	const std::string value = value_of(now);
 	const bool is_so = value == content;
 	if (!is_so || !is_late_)
 		remember(path, value);
 	if (is_so)
 		return false;
-	if (const auto written = write_(path, content); !written)
-		return tl::unexpected(written.error());
+	NW_TRY(write_(path, content));
 	return true;
 }
 
@@ -93,8 +90,7 @@ Result<bool> HostBefore::restore(const std::string &path)
 	const auto found = values_.find(path);
 	if (found == values_.end())
 		return false;
-	if (const auto written = write_(path, found->second); !written)
-		return tl::unexpected(written.error());
+	NW_TRY(write_(path, found->second));
 	log::info(text("put back ", path, ": ", found->second));
 	values_.erase(found);
 	return save().map([] { return true; });
@@ -114,14 +110,12 @@ Result<bool> HostBefore::restore()
 		const auto now = files_.read(path);
 		if (now ? value_of(*now) == before : now.error().kind == ErrorKind::not_found)
 			continue; // or the interface that it belonged to is gone
-		if (const auto written = write_(path, before); !written)
-			return tl::unexpected(written.error());
+		NW_TRY(write_(path, before));
 		log::info(text("put back ", path, ": ", before));
 	}
 	const bool had_any = !values_.empty();
 	values_.clear();
-	if (auto removed = files_.remove(path_); !removed)
-		return tl::unexpected(removed.error());
+	NW_TRY(files_.remove(path_));
 	return had_any;
 }
 

@@ -110,11 +110,9 @@ std::vector<HostSocket> parse_sockets(std::uint8_t protocol, std::string_view ta
 
 Result<HostView> view_host(Files &files, const std::string &own_ports)
 {
-	auto addresses = read_addresses();
-	if (!addresses)
-		return tl::unexpected(addresses.error());
+	auto addresses = NW_TRY(read_addresses());
 	HostView view{
-		.sockets = {}, .addresses = std::move(*addresses), .interface_towards = interface_of_route};
+		.sockets = {}, .addresses = std::move(addresses), .interface_towards = interface_of_route};
 	for (const char *name : {"tcp", "tcp6", "udp", "udp6"}) {
 		const auto table = files.read(text("/proc/self/net/", name));
 		if (!table && table.error().kind == ErrorKind::not_found) // a host without IPv6

@@ -36,11 +36,9 @@ Result<> read_link(DataPortState &port)
 		port.has_xdp = xdp.get<std::uint8_t>(IFLA_XDP_ATTACHED).value_or(XDP_ATTACHED_NONE) !=
 			       XDP_ATTACHED_NONE;
 	};
-	const auto error = netlink::ask(netlink::link_request(RTM_GETLINK, port.interface), parse);
-	if (!error)
-		return tl::unexpected(error.error());
-	if (*error != 0 && *error != ENODEV && *error != ERANGE) // ERANGE: longer than any name can be
-		return tl::unexpected(system_error("netlink: link", port.interface, *error));
+	const auto error = NW_TRY(netlink::ask(netlink::link_request(RTM_GETLINK, port.interface), parse));
+	if (error != 0 && error != ENODEV && error != ERANGE) // ERANGE: longer than any name can be
+		return tl::unexpected(system_error("netlink: link", port.interface, error));
 	port.has_xdp = port.has_xdp || (port.index != 0 && dataplane::tc_program_id(port.index) != 0);
 	return {};
 }
@@ -70,29 +68,23 @@ Result<> read_gateway(DataPortState &port, IpFamily family)
 // routes are inconclusive.
 Result<> read_routes(DataPortState &port, bool with_ipv6)
 {
-	if (auto read = read_gateway(port, IpFamily::ipv4); !read)
-		return read;
+	NW_TRY(read_gateway(port, IpFamily::ipv4));
 	if (std::ranges::any_of(port.addresses, &PortAddress::global))
 		return {};
 	port.is_unnumbered = !port.gateway.is_ipv4();
 	if (!port.is_unnumbered) {
-		const auto gateway = kernel_routes().gateway_on(port.index, true, IpFamily::ipv4);
-		if (!gateway)
-			return tl::unexpected(gateway.error());
+		const auto gateway = NW_TRY(kernel_routes().gateway_on(port.index, true, IpFamily::ipv4));
 		// Unspecified: a multipath route or a nexthop object.
-		port.is_unnumbered = *gateway && (!(*gateway)->is_ipv4() || (*gateway)->is_unspecified());
+		port.is_unnumbered = gateway && (!gateway->is_ipv4() || gateway->is_unspecified());
 	}
 	if (!with_ipv6)
 		return {};
-	if (auto read = read_gateway(port, IpFamily::ipv6); !read)
-		return read;
+	NW_TRY(read_gateway(port, IpFamily::ipv6));
 	port.has_ipv6_route = !port.ipv6_gateway.is_unspecified();
 	if (port.has_ipv6_route)
 		return {};
-	const auto gateway = kernel_routes().gateway_on(port.index, true, IpFamily::ipv6);
-	if (!gateway)
-		return tl::unexpected(gateway.error());
-	port.has_ipv6_route = gateway->has_value();
+	const auto gateway = NW_TRY(kernel_routes().gateway_on(port.index, true, IpFamily::ipv6));
+	port.has_ipv6_route = gateway.has_value();
 	return {};
 }
 
@@ -119,16 +111,11 @@ Result<Facts> read_port_states(const std::vector<std::string> &interfaces, bool 
 				   .up = false,
 				   .has_xdp = false,
 				   .addresses = {}};
-		if (auto link = read_link(port); !link)
-			return tl::unexpected(link.error());
+		NW_TRY(read_link(port));
 		if (port.index != 0) {
-			if (auto addresses = read_addresses(port, AF_INET); !addresses)
-				return tl::unexpected(addresses.error());
-			if (auto addresses = with_ipv6 ? read_addresses(port, AF_INET6) : Result<>();
-			    !addresses)
-				return tl::unexpected(addresses.error());
-			if (auto routes = read_routes(port, with_ipv6); !routes)
-				return tl::unexpected(routes.error());
+			NW_TRY(read_addresses(port, AF_INET));
+			NW_TRY(with_ipv6 ? read_addresses(port, AF_INET6) : Result<>());
+			NW_TRY(read_routes(port, with_ipv6));
 		}
 		facts.push_back(std::move(port));
 	}

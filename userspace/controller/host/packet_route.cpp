@@ -31,12 +31,10 @@ const DataPortState *port_towards(const Address &address, const RoutingContext &
 // Checks the route's gateway, or the destination if there is no gateway.
 Result<bool> is_silent(const Route &path, Address destination, const RoutingContext &routing)
 {
-	const auto state = routing.routes.neighbour(path.index, path.gateway.is_unspecified() ? destination
-											      : path.gateway);
-	if (!state)
-		return tl::unexpected(state.error());
-	return *state == NeighbourState::failed ||
-	       (*state != NeighbourState::usable && routing.gateways.was_silent(path));
+	const auto state = NW_TRY(routing.routes.neighbour(
+		path.index, path.gateway.is_unspecified() ? destination : path.gateway));
+	return state == NeighbourState::failed ||
+	       (state != NeighbourState::usable && routing.gateways.was_silent(path));
 }
 
 // Returns whether a packet is for the GENEVE port of the balancer's subnets, which bpf/geneve.bpf.c drops.
@@ -58,13 +56,11 @@ Result<std::optional<Stop>> stop_at_egress(const model::Packet &question, const 
 	const std::string destination = format_address(question.destination);
 	const bool has_ports = question.protocol == IPPROTO_TCP || question.protocol == IPPROTO_UDP;
 	const auto found =
-		routing.routes.forward({question.source, question.destination, 0, question.protocol,
-					has_ports ? question.source_port : std::uint16_t{0},
-					has_ports ? question.destination_port : std::uint16_t{0}});
-	if (!found)
-		return tl::unexpected(found.error());
-	const std::optional<Route> &route = found->route;
-	const std::string by_rule = found->rule.empty() ? "" : text(" (routing rule ", found->rule, ')');
+		NW_TRY(routing.routes.forward({question.source, question.destination, 0, question.protocol,
+					       has_ports ? question.source_port : std::uint16_t{0},
+					       has_ports ? question.destination_port : std::uint16_t{0}}));
+	const std::optional<Route> &route = found.route;
+	const std::string by_rule = found.rule.empty() ? "" : text(" (routing rule ", found.rule, ')');
 	if (!route)
 		return Stop{NW_VERDICT_dropped_no_next_hop, text("no route to ", destination, by_rule)};
 	const DataPortState *port = port_of(routing.facts, route->index);
@@ -93,10 +89,8 @@ Result<std::optional<Stop>> stop_at_egress(const model::Packet &question, const 
 	}
 	if (const std::string fault = link_fault(*port); !fault.empty())
 		return Stop{NW_VERDICT_dropped_no_next_hop, fault};
-	const auto silent = is_silent(*route, question.destination, routing);
-	if (!silent)
-		return tl::unexpected(silent.error());
-	if (*silent)
+	const auto silent = NW_TRY(is_silent(*route, question.destination, routing));
+	if (silent)
 		return Stop{NW_VERDICT_dropped_no_next_hop,
 			    text(path.gateway.empty() ? destination : "gateway " + path.gateway,
 				 " does not answer ",
@@ -129,11 +123,9 @@ std::optional<std::uint32_t> host_ingress(const model::Packet &question, const R
 
 Result<PacketRoute> find_ingress(const model::Packet &question, const RoutingContext &routing)
 {
-	const auto back = routing.routes.to(question.source);
-	if (!back)
-		return tl::unexpected(back.error());
+	const auto back = NW_TRY(routing.routes.to(question.source));
 	PacketRoute path;
-	const DataPortState *port = *back ? port_of(routing.facts, (*back)->index) : nullptr;
+	const DataPortState *port = back ? port_of(routing.facts, back->index) : nullptr;
 	if (!port || side_of(routing, *port) == NW_SIDE_OUTSIDE)
 		return path;
 	path.ingress = port->interface;
@@ -150,10 +142,7 @@ Result<PacketRoute> find_ingress(const model::Packet &question, const RoutingCon
 Result<PacketRoute> find_egress(const model::Packet &question, const RoutingContext &routing,
 				PacketRoute path)
 {
-	auto stop = stop_at_egress(question, routing, path);
-	if (!stop)
-		return tl::unexpected(stop.error());
-	path.stop = std::move(*stop);
+	path.stop = NW_TRY(stop_at_egress(question, routing, path));
 	if (path.stop)
 		return path;
 	if (path.ingress.empty()) {
@@ -172,14 +161,12 @@ Result<PacketRoute> find_egress(const model::Packet &question, const RoutingCont
 	    is_untranslated(routing.config,
 			    *std::ranges::find(routing.facts, path.egress, &DataPortState::interface)))
 		return path;
-	const auto settings = settings_of(routing.config, routing.facts);
-	if (!settings)
-		return tl::unexpected(settings.error());
-	if (settings->external.empty())
+	const auto settings = NW_TRY(settings_of(routing.config, routing.facts));
+	if (settings.external.empty())
 		path.stop = Stop{NW_VERDICT_dropped_no_snat_address,
 				 text("no SNAT address on ", path.egress, " yet")};
 	else
-		path.external_address = format_address(settings->external.front());
+		path.external_address = format_address(settings.external.front());
 	return path;
 }
 
@@ -207,10 +194,7 @@ bool is_exempt_outside(const Address &destination, const RoutingContext &routing
 Result<PacketRoute> find_inside_egress(const model::Packet &question, const RoutingContext &routing)
 {
 	PacketRoute path;
-	auto stop = stop_at_egress(question, routing, path, NW_SIDE_OUTSIDE);
-	if (!stop)
-		return tl::unexpected(stop.error());
-	path.stop = std::move(*stop);
+	path.stop = NW_TRY(stop_at_egress(question, routing, path, NW_SIDE_OUTSIDE));
 	if (const DataPortState *in = port_towards(question.source, routing))
 		path.ingress = in->interface;
 	else if (!path.stop)

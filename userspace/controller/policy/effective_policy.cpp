@@ -21,23 +21,19 @@ model::Policy effective_policy(model::Policy written, const std::string &mode, c
 
 Result<model::Policy> effective_policy(const PolicyRecord &record, const PolicyConfig &config)
 {
-	auto written = policy::parse(record.document, policy::Syntax::json);
-	if (!written)
-		return written;
-	return effective_policy(std::move(*written), record.mode, config);
+	auto written = NW_TRY(policy::parse(record.document, policy::Syntax::json));
+	return effective_policy(std::move(written), record.mode, config);
 }
 
 Result<std::string> document_of_effect(const PolicyRecord &record, const PolicyConfig &config)
 {
 	if (record.mode == "enforce")
 		return record.document;
-	auto policy = effective_policy(record, config);
-	if (!policy)
-		return tl::unexpected(policy.error());
-	if (policy->default_mode == model::Mode::audit)
-		policy->default_policy = model::Action::allow;
-	policy->tests.clear(); // The tests apply to the document as written.
-	return policy::to_json(*policy);
+	auto policy = NW_TRY(effective_policy(record, config));
+	if (policy.default_mode == model::Mode::audit)
+		policy.default_policy = model::Action::allow;
+	policy.tests.clear(); // The tests apply to the document as written.
+	return policy::to_json(policy);
 }
 
 Result<std::string> read_record_mode(const std::string &written)

@@ -66,24 +66,21 @@ Result<EndingFlows> count_ending_flows(PollerLink &poller, const Clock &clock,
 			from.target_of(*then, query.destination_port) !=
 				to.target_of(*now, query.destination_port));
 	};
-	const auto status = poller.status(); // This call has a deadline, so it detects a stuck poller.
-	if (!status)
-		return tl::unexpected(status.error());
+	const auto status =
+		NW_TRY(poller.status()); // This call has a deadline, so it detects a stuck poller.
 	EndingFlows count;
 	const Instant end = clock.now() + flow_evaluation_timeout;
 	v1::ListFlowsRequest question;
 	question.set_limit(evaluated_flow_limit_count);
-	const auto listed = poller.list_flows(question, [&](const v1::Flow &flow) {
+	NW_TRY(poller.list_flows(question, [&](const v1::Flow &flow) {
 		if (const auto query = first_packet_of(flow)) {
 			count.judged++;
 			if (ends(flow, *query) && count.ending++ < ending_example_limit_count)
 				count.examples.emplace_back(*query, flow.server_name());
 		}
 		return clock.now() < end;
-	});
-	if (!listed)
-		return tl::unexpected(listed.error());
-	count.active = std::max(status->active_flows(), count.judged);
+	}));
+	count.active = std::max(status.active_flows(), count.judged);
 	return count;
 }
 

@@ -114,18 +114,15 @@ Result<policy::Accepted> with_language_1_meanings(policy::Accepted accepted,
 {
 	if (!accepted.key_beyond_language_1.empty())
 		return needs_upgrade("they do not know " + accepted.key_beyond_language_1);
-	if (const auto checked = check_audited_denies(accepted.policy, current); !checked)
-		return tl::unexpected(checked.error());
+	NW_TRY(check_audited_denies(accepted.policy, current));
 	std::string stored = policy::from_stored(policy::to_stored(accepted.stored, 1));
-	auto meant = policy::parse(stored, policy::Syntax::json);
-	if (!meant)
-		return tl::unexpected(meant.error());
-	if (*meant != accepted.policy)
+	auto meant = NW_TRY(policy::parse(stored, policy::Syntax::json));
+	if (meant != accepted.policy)
 		accepted.warnings.push_back(
 			{"source_groups",
 			 "some rules open more than they say, because a member or data plane has "
 			 "an older release: upgrade it, and apply the document with `language: 2`"});
-	accepted.policy = std::move(*meant);
+	accepted.policy = std::move(meant);
 	accepted.stored = std::move(stored);
 	return accepted;
 }

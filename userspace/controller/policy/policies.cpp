@@ -36,13 +36,9 @@ Result<PolicyRecord> Policies::policy()
 {
 	if (is_of_data_plane_)
 		return loop_.call([&]() -> Result<PolicyRecord> { return controller_.current_record(); });
-	const auto records = repository();
-	if (!records)
-		return tl::unexpected(records.error());
-	auto state = (*records)->read();
-	if (!state)
-		return tl::unexpected(state.error());
-	return std::move(state->record);
+	const auto records = NW_TRY(repository());
+	auto state = NW_TRY(records->read());
+	return std::move(state.record);
 }
 
 Result<std::vector<PolicyRecord>> Policies::policy_history()
@@ -65,19 +61,18 @@ Result<PolicyReview> Policies::validate_policy(const std::string &document, bool
 
 Result<std::string> Policies::with_defaults(std::string document)
 {
-	const auto config = loop_.call([&]() -> Result<PolicyConfig> { return controller_.config().policy; });
-	if (!config)
-		return tl::unexpected(config.error());
+	const auto config =
+		NW_TRY(loop_.call([&]() -> Result<PolicyConfig> { return controller_.config().policy; }));
 	const PolicyRepository *records = repository_;
 	const PolicyRecord current =
 		records ? records->head().value_or(PolicyState()).record : PolicyRecord();
-	if (!config->default_allow && config->binds_strictly && !current.has_conversions &&
+	if (!config.default_allow && config.binds_strictly && !current.has_conversions &&
 	    current.language == policy::language_version)
 		return document;
 	const policy::Terms terms{.default_if_absent =
-					  config->default_allow ? model::Action::allow : model::Action::deny,
+					  config.default_allow ? model::Action::allow : model::Action::deny,
 				  .writer = policy::Writer::record,
-				  .binds_strictly = config->binds_strictly};
+				  .binds_strictly = config.binds_strictly};
 	return interpret(document, policy::syntax_of(document), terms, current, records)
 		.map([](Interpreted &&accepted) { return std::move(accepted.stored); });
 }
@@ -103,13 +98,10 @@ Result<PolicyWritten> Policies::counted(Result<PolicyWritten> written)
 Result<PolicyWritten> Policies::write_policy(const PolicyWrite &write)
 {
 	return counted(change([&]() -> Result<PolicyWritten> {
-		const auto warnings = review_ ? review_(write) : std::vector<std::string>();
-		if (!warnings)
-			return tl::unexpected(warnings.error());
+		const auto warnings = NW_TRY(review_ ? review_(write) : std::vector<std::string>());
 		auto written = controller_.write(write);
 		if (written && !written->unchanged)
-			written->warnings.insert(written->warnings.begin(), warnings->begin(),
-						 warnings->end());
+			written->warnings.insert(written->warnings.begin(), warnings.begin(), warnings.end());
 		return written;
 	}));
 }

@@ -29,11 +29,8 @@ Result<dataplane::Settings> datapath_settings(const Config &config, const Facts 
 
 Result<> PolicyActivator::configure(const Config &config, Facts facts)
 {
-	const auto settings = datapath_settings(config, facts);
-	if (!settings)
-		return tl::unexpected(settings.error());
-	if (auto configured = deps_.enforcer.configure(*settings); !configured)
-		return configured;
+	const auto settings = NW_TRY(datapath_settings(config, facts));
+	NW_TRY(deps_.enforcer.configure(settings));
 	compiler_.config = config;
 	compiler_.facts = std::move(facts);
 	return {};
@@ -43,16 +40,12 @@ Result<> PolicyActivator::surroundings_changed(Facts facts)
 {
 	if (facts == compiler_.facts)
 		return {};
-	const auto settings = datapath_settings(compiler_.config, facts);
-	if (!settings)
-		return tl::unexpected(settings.error());
-	if (auto configured = deps_.enforcer.configure(*settings); !configured)
-		return configured;
+	const auto settings = NW_TRY(datapath_settings(compiler_.config, facts));
+	NW_TRY(deps_.enforcer.configure(settings));
 	const bool same_networks = compile_context_of(compiler_.config, facts).internal ==
 				   compile_context_of(compiler_.config, compiler_.facts).internal;
 	if (!same_networks)
-		if (auto published = republish(facts); !published)
-			return published;
+		NW_TRY(republish(facts));
 	compiler_.facts = std::move(facts);
 	return {};
 }
@@ -171,13 +164,9 @@ Result<> PolicyActivator::activate()
 	if (!effective)
 		return in_context(text("policy revision ", current_.state.record.revision),
 				  effective.error());
-	if (auto arrived = compiler_.sets.check_lists(*effective); !arrived)
-		return arrived;
+	NW_TRY(compiler_.sets.check_lists(*effective));
 	(void)compiler_.sets.prepare(*effective);
-	if (auto published = publish(std::move(*effective), compiler_.config.policy, compiler_.facts,
-				     current_.origin());
-	    !published)
-		return published;
+	NW_TRY(publish(std::move(*effective), compiler_.config.policy, compiler_.facts, current_.origin()));
 	log::info(text("policy revision ", enforced_revision_, " is active as generation ",
 		       deps_.enforcer.generation()));
 	return {};
@@ -237,19 +226,15 @@ bool PolicyActivator::attribute_to_current()
 Result<> PolicyActivator::publish(model::Policy effective, const PolicyConfig &config, const Facts &facts,
 				  PolicyOrigin origin)
 {
-	const auto compiled = compiler_.compile(effective, config, facts);
-	if (!compiled)
-		return tl::unexpected(compiled.error());
-	return install(std::move(effective), *compiled, compiler_.context(config, facts), std::move(origin));
+	const auto compiled = NW_TRY(compiler_.compile(effective, config, facts));
+	return install(std::move(effective), compiled, compiler_.context(config, facts), std::move(origin));
 }
 
 Result<> PolicyActivator::install(model::Policy effective, const policy::CompiledPolicy &compiled,
 				  policy::Surroundings compiled_for, PolicyOrigin origin)
 {
-	const auto bank = fill(compiled, std::move(compiled_for));
-	if (!bank)
-		return tl::unexpected(bank.error());
-	return swap_policy(std::move(effective), compiled, bank->generation, std::move(origin));
+	const auto bank = NW_TRY(fill(compiled, std::move(compiled_for)));
+	return swap_policy(std::move(effective), compiled, bank.generation, std::move(origin));
 }
 
 Result<PolicyActivator::FilledBank> PolicyActivator::fill(const policy::CompiledPolicy &compiled,
@@ -303,8 +288,7 @@ bool PolicyActivator::swap_edit(FilledBank bank, PreparedEdit prepared, PolicyOr
 Result<> PolicyActivator::swap_policy(model::Policy effective, const policy::CompiledPolicy &compiled,
 				      std::uint32_t generation, PolicyOrigin origin)
 {
-	if (auto swapped = swap_banks(&effective, compiled, generation, std::move(origin)); !swapped)
-		return swapped;
+	NW_TRY(swap_banks(&effective, compiled, generation, std::move(origin)));
 	converted_openings_.clear();
 	for (policy::Opening &opening : policy::converted_openings(effective))
 		converted_openings_.push_back(std::move(opening.what));
@@ -319,11 +303,9 @@ Result<> PolicyActivator::swap_banks(const model::Policy *effective, const polic
 {
 	origin.since_ms = deps_.now_ms();
 	deps_.generations.add(generation, compiled, origin); // Events can follow the swap immediately.
-	if (auto swapped = deps_.flip ? deps_.flip(effective ? &compiled.effective(*effective) : nullptr,
-						   filled_for_, generation)
-				      : deps_.enforcer.flip(generation);
-	    !swapped)
-		return swapped;
+	NW_TRY(deps_.flip ? deps_.flip(effective ? &compiled.effective(*effective) : nullptr, filled_for_,
+				       generation)
+			  : deps_.enforcer.flip(generation));
 	compiler_.sets.on_active(compiled.resolved());
 	enforced_revision_ = origin.revision;
 	enforced_since_ms_ = origin.since_ms;

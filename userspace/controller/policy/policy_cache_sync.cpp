@@ -80,10 +80,8 @@ std::function<Result<>()> PolicyCacheSync::write_task() const
 	return [&deps = deps_, repository = current_.repository, record = std::move(enforced),
 		config = compiler_.config.policy, generation]() -> Result<> {
 		const auto loaded =
-			record.document.empty() ? repository->at(record.revision) : PolicyRecord();
-		if (!loaded)
-			return tl::unexpected(loaded.error());
-		const PolicyRecord &whole = record.document.empty() ? *loaded : record;
+			NW_TRY(record.document.empty() ? repository->at(record.revision) : PolicyRecord());
+		const PolicyRecord &whole = record.document.empty() ? loaded : record;
 		const bool is_verbatim = whole.mode == "enforce";
 		const auto copy = is_verbatim ? Result<std::string>() : document_of_effect(whole, config);
 		auto done = copy ? repository->make_durable() : tl::unexpected(copy.error());

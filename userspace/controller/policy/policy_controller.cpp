@@ -95,11 +95,9 @@ Result<PolicyWritten> PolicyController::reload(const Config &fresh, const KeepsR
 		auto written = writer_.apply(write, fresh.policy);
 		return written ? written : in_context(fresh.policy.file, written.error());
 	}
-	const auto effective = current_.document.load().and_then(
-		[&] { return effective_policy(current_.state.record, fresh.policy); });
-	if (!effective)
-		return tl::unexpected(effective.error());
-	return activator_.reconfigure(*effective, fresh.policy).map([&] { return writer_.unchanged(); });
+	NW_TRY(current_.document.load());
+	const auto effective = NW_TRY(effective_policy(current_.state.record, fresh.policy));
+	return activator_.reconfigure(effective, fresh.policy).map([&] { return writer_.unchanged(); });
 }
 
 void PolicyController::retry()
@@ -155,29 +153,24 @@ Result<> PolicyController::adopt(PolicyRecord record, const Tables &tables)
 	const bool is_boot_policy = record.revision == 0;
 	if (!is_boot_policy)
 		record.document = policy::from_stored(std::move(record.document));
-	auto accepted =
+	auto accepted = NW_TRY(
 		policy::accept(record.document, policy::syntax_of(record.document),
 			       {.writer = is_boot_policy ? policy::Writer::person : policy::Writer::client,
 				.conversion = is_boot_policy ? policy::Conversion::disable_misleading
-							     : policy::Conversion::none});
-	if (!accepted)
-		return tl::unexpected(accepted.error());
-	if (auto arrived = compiler_.sets.check_lists(accepted->policy); !arrived)
-		return arrived;
+							     : policy::Conversion::none}));
+	NW_TRY(compiler_.sets.check_lists(accepted.policy));
 	// The tables of a control plane lack the source ranges of NAT groups.
 	const bool fits = tables.format == tables_format() && compiler_.config.policy.nat_groups.empty();
-	auto compiled = policy::import_tables(accepted->policy, fits ? std::string_view(tables.bytes) : "",
+	auto compiled = policy::import_tables(accepted.policy, fits ? std::string_view(tables.bytes) : "",
 					      compiler_.budget(), compiler_.resolvers);
 	const bool is_imported = compiled.has_value();
 	if (!is_imported)
-		compiled = compiler_.compile(accepted->policy);
+		compiled = compiler_.compile(accepted.policy);
 	if (!compiled)
 		return tl::unexpected(compiled.error());
-	if (auto installed = activator_.install(std::move(accepted->policy), *compiled, compiler_.context(),
-						{record.revision, record.id});
-	    !installed)
-		return installed;
-	record.document = std::move(accepted->stored);
+	NW_TRY(activator_.install(std::move(accepted.policy), *compiled, compiler_.context(),
+				  {record.revision, record.id}));
+	record.document = std::move(accepted.stored);
 	current_.state.record = std::move(record);
 	log::info(text(is_boot_policy ? "the boot policy"
 				      : text("policy revision ", activator_.enforced_revision()),

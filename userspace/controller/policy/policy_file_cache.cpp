@@ -51,8 +51,7 @@ Result<> PolicyFileCache::restore(const std::optional<std::string> &document)
 		return {};
 	if (document)
 		return write(path_, *document);
-	if (auto removed = files_.remove(path_); !removed)
-		return removed;
+	NW_TRY(files_.remove(path_));
 	return files_.sync_directory(directory_);
 }
 

@@ -44,23 +44,20 @@ public:
 	}
 	Result<> rename(const std::string &from, const std::string &to) override
 	{
-		if (auto outcome = begin(); !outcome)
-			return outcome;
+		NW_TRY(begin());
 		seen[to] = seen.at(from);
 		seen.erase(from);
 		return {};
 	}
 	Result<> remove(const std::string &path) override
 	{
-		if (auto outcome = begin(); !outcome)
-			return outcome;
+		NW_TRY(begin());
 		seen.erase(path);
 		return {};
 	}
 	Result<> sync_directory(const std::string &) override
 	{
-		if (auto outcome = begin(); !outcome)
-			return outcome;
+		NW_TRY(begin());
 		durable = seen;
 		return {};
 	}

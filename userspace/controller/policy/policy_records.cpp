@@ -167,62 +167,47 @@ std::string numbered(std::string_view prefix, std::uint64_t revision)
 Result<PolicyState> PolicyRecords::read() const
 {
 	return state::optimistically("policy", [this]() -> Result<std::optional<PolicyState>> {
-		auto found = head();
-		if (!found)
-			return tl::unexpected(found.error());
-		const auto added = found->record.revision == 0 ? Result<>() : add_document(found->record);
-		if (store_.is_intercepted() && head().value_or(*found).version_key != found->version_key)
+		auto found = NW_TRY(head());
+		const auto added = found.record.revision == 0 ? Result<>() : add_document(found.record);
+		if (store_.is_intercepted() && head().value_or(found).version_key != found.version_key)
 			return std::nullopt;
-		if (added && found->record.revision != 0)
-			found->record = converted(std::move(found->record));
-		return added.map([&] { return std::optional(std::move(*found)); });
+		if (added && found.record.revision != 0)
+			found.record = converted(std::move(found.record));
+		return added.map([&] { return std::optional(std::move(found)); });
 	});
 }
 
 Result<PolicyState> PolicyRecords::head() const
 {
 	PolicyState state;
-	const auto version = store_.get(version_key);
-	if (!version)
-		return tl::unexpected(version.error());
-	if (!*version) {
+	const auto version = NW_TRY(store_.get(version_key));
+	if (!version) {
 		state.record.id = nil_uuid;
 		state.record.document = first_document;
 		return state;
 	}
-	state.version_key = (*version)->revision;
-	const auto stored = store_.get(state_key);
+	state.version_key = version->revision;
+	const auto stored = NW_TRY(store_.get(state_key));
 	if (!stored)
-		return tl::unexpected(stored.error());
-	if (!*stored)
 		return damaged(state_key, "it is missing, but policy/version is there");
-	auto record = record_of(state_key, (*stored)->value);
-	if (!record)
-		return tl::unexpected(record.error());
-	state.record = std::move(*record);
-	if (auto added = add_edit(state.record); !added)
-		return tl::unexpected(added.error());
-	const auto confirmation = store_.get(confirm_key);
-	if (!confirmation)
-		return tl::unexpected(confirmation.error());
-	if (*confirmation) {
-		const auto pending = confirmation_of((*confirmation)->value);
-		if (!pending)
-			return tl::unexpected(pending.error());
-		state.confirmation = *pending;
-		state.confirmation_key = (*confirmation)->revision;
+	auto record = NW_TRY(record_of(state_key, stored->value));
+	state.record = std::move(record);
+	NW_TRY(add_edit(state.record));
+	const auto confirmation = NW_TRY(store_.get(confirm_key));
+	if (confirmation) {
+		const auto pending = NW_TRY(confirmation_of(confirmation->value));
+		state.confirmation = pending;
+		state.confirmation_key = confirmation->revision;
 	}
 	return state;
 }
 
 Result<std::string> PolicyRecords::value_at(const std::string &key) const
 {
-	auto stored = store_.get(key);
+	auto stored = NW_TRY(store_.get(key));
 	if (!stored)
-		return tl::unexpected(stored.error());
-	if (!*stored)
 		return damaged(key, "it is missing");
-	return std::move((*stored)->value);
+	return std::move(stored->value);
 }
 
 Result<> PolicyRecords::add_edit(PolicyRecord &record) const
@@ -238,17 +223,13 @@ Result<> PolicyRecords::add_document(PolicyRecord &record) const
 	const std::string shared = leaderless_content_of(store_, record.revision);
 	const std::string key =
 		shared.empty() ? numbered(document_prefix, base_of(record)) : shared + "document";
-	auto yaml = store_.get(shared.empty() ? numbered(records::key::policy_yaml, record.revision)
-					      : shared + "yaml");
-	if (!yaml)
-		return tl::unexpected(yaml.error());
-	record.yaml = std::move(*yaml).value_or(state::Record()).value;
+	auto yaml = NW_TRY(store_.get(shared.empty() ? numbered(records::key::policy_yaml, record.revision)
+						     : shared + "yaml"));
+	record.yaml = std::move(yaml).value_or(state::Record()).value;
 	auto document = value_at(key);
 	if (document && record.delta.base != 0) {
-		const auto since = edits(record, record.delta.base);
-		if (!since)
-			return tl::unexpected(since.error());
-		document = policy::edited(*document, *since);
+		const auto since = NW_TRY(edits(record, record.delta.base));
+		document = policy::edited(*document, since);
 		if (!document)
 			return damaged(key, document.error().what);
 	}
@@ -261,10 +242,8 @@ Result<std::vector<policy::RuleEdit>> PolicyRecords::edits(const PolicyRecord &r
 	std::vector<policy::RuleEdit> found;
 	for (std::uint64_t revision = after + 1; revision <= record.revision; revision++) {
 		const std::string key = numbered(edits_prefix(record.delta.base), revision);
-		const auto stored = value_at(key);
-		if (!stored)
-			return tl::unexpected(stored.error());
-		auto edit = policy::edit_of(*stored);
+		const auto stored = NW_TRY(value_at(key));
+		auto edit = policy::edit_of(stored);
 		if (!edit)
 			return damaged(key, edit.error().what);
 		found.push_back(std::move(*edit));
@@ -291,15 +270,11 @@ bool PolicyRecords::takes_edits() const
 
 Result<std::vector<PolicyRecord>> PolicyRecords::history() const
 {
-	const auto stored = store_.list(history_prefix);
-	if (!stored)
-		return tl::unexpected(stored.error());
+	const auto stored = NW_TRY(store_.list(history_prefix));
 	std::vector<PolicyRecord> records;
-	for (auto entry = stored->rbegin(); entry != stored->rend(); ++entry) {
-		auto record = record_of(entry->key, entry->value);
-		if (!record)
-			return tl::unexpected(record.error());
-		records.push_back(std::move(*record));
+	for (auto entry = stored.rbegin(); entry != stored.rend(); ++entry) {
+		auto record = NW_TRY(record_of(entry->key, entry->value));
+		records.push_back(std::move(record));
 	}
 	return records;
 }
@@ -312,18 +287,14 @@ Result<PolicyRecord> PolicyRecords::at(std::uint64_t revision) const
 Result<PolicyRecord> PolicyRecords::as_stored(std::uint64_t revision) const
 {
 	const std::string key = numbered(history_prefix, revision);
-	const auto stored = store_.get(key);
+	const auto stored = NW_TRY(store_.get(key));
 	if (!stored)
-		return tl::unexpected(stored.error());
-	if (!*stored)
 		return fail(ErrorKind::not_found,
 			    text("policy revision ", revision, ": not in the history, which holds the last ",
 				 history_limit_count));
-	auto record = record_of(key, (*stored)->value);
-	if (!record)
-		return record;
-	if (auto added = add_edit(*record).and_then([&] { return add_document(*record); }); !added)
-		return tl::unexpected(added.error());
+	auto record = NW_TRY(record_of(key, stored->value));
+	NW_TRY(add_edit(record));
+	NW_TRY(add_document(record));
 	return record;
 }
 
@@ -332,11 +303,9 @@ Result<PolicyRecord> PolicyRecords::as_stored(std::uint64_t revision) const
 Result<> PolicyRecords::forget_old(const PolicyRecord &next, std::uint64_t needed,
 				   std::vector<state::Operation> &operations) const
 {
-	const auto stored = store_.list(history_prefix);
-	if (!stored)
-		return tl::unexpected(stored.error());
+	const auto stored = NW_TRY(store_.list(history_prefix));
 	std::set<std::uint64_t> unneeded, bases = {base_of(next)};
-	for (const state::Record &entry : *stored) {
+	for (const state::Record &entry : stored) {
 		const auto revision = parse_number(entry.key.substr(history_prefix.size()), INT64_MAX);
 		if (!revision)
 			continue;
@@ -382,18 +351,15 @@ PolicyRecords::changes(const PolicyState &before, const PolicyRecord &next,
 	else if (before.confirmation)
 		operations.push_back(state::erase(confirm_key));
 	const std::uint64_t needed = confirmation ? confirmation->previous_revision : 0;
-	if (auto chosen = forget_old(next, needed, operations); !chosen)
-		return tl::unexpected(chosen.error());
+	NW_TRY(forget_old(next, needed, operations));
 	return operations;
 }
 
 Result<> PolicyRecords::commit(const PolicyState &before, const PolicyRecord &next,
 			       const std::optional<Confirmation> &confirmation)
 {
-	auto operations = changes(before, next, confirmation);
-	if (!operations)
-		return tl::unexpected(operations.error());
-	const auto written = store_.write({.operations = std::move(*operations), .actor = next.author});
+	auto operations = NW_TRY(changes(before, next, confirmation));
+	const auto written = store_.write({.operations = std::move(operations), .actor = next.author});
 	return written ? Result<>{} : tl::unexpected(written.error());
 }
 

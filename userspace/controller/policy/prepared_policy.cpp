@@ -111,30 +111,23 @@ bool is_from_program(const PolicyWrite &write)
 Result<PreparedPolicy> prepare_policy(const PolicyCompiler &compiler, const CurrentRevision &current,
 				      const PolicyWrite &write, const PolicyConfig &config)
 {
-	if (const auto mode = read_record_mode(write.mode); !mode)
-		return tl::unexpected(mode.error());
+	NW_TRY(read_record_mode(write.mode));
 	const auto completed = is_from_program(write) && !write.target
 				       ? completed_document(write.document, current.state.record.document)
 				       : std::nullopt;
 	const std::string imported =
 		write.source == "import" ? policy::from_stored(std::string(write.document)) : "";
 	const PolicyRecord &record = current.state.record;
-	auto accepted = interpret(completed          ? completed->json
-				  : imported.empty() ? write.document
-						     : imported,
-				  write.is_yaml ? policy::Syntax::yaml : policy::Syntax::json,
-				  parse_options(write, config, record), record, current.repository);
-	if (!accepted)
-		return tl::unexpected(accepted.error());
+	auto accepted = NW_TRY(interpret(completed          ? completed->json
+					 : imported.empty() ? write.document
+							    : imported,
+					 write.is_yaml ? policy::Syntax::yaml : policy::Syntax::json,
+					 parse_options(write, config, record), record, current.repository));
 	give_back_if_large(write.document.size()); // the memory of the parse tree
 	if (current.repository)
-		if (const auto supported = check_member_support(*current.repository, accepted->policy);
-		    !supported)
-			return tl::unexpected(supported.error());
-	std::vector<std::string> set_warnings = compiler.sets.prepare(accepted->policy);
-	auto compiled = compiler.compile(accepted->policy, config, compiler.facts);
-	if (!compiled)
-		return tl::unexpected(compiled.error());
+		NW_TRY(check_member_support(*current.repository, accepted.policy));
+	std::vector<std::string> set_warnings = compiler.sets.prepare(accepted.policy);
+	auto compiled = NW_TRY(compiler.compile(accepted.policy, config, compiler.facts));
 	const policy::Compile compile_other = [&](const model::Policy &other) {
 		return compiler.compile(other, config, compiler.facts);
 	};
@@ -144,25 +137,22 @@ Result<PreparedPolicy> prepare_policy(const PolicyCompiler &compiler, const Curr
 			       : PolicyTests();
 	};
 	// Failing tests come first, because a response carries only the first warnings.
-	auto warnings = inherits_tests(write, completed) || accepted->is_unchanged || accepted->is_converted
-				? inherited_test_warnings(accepted->policy, *compiled)
-				: check_sent_tests(accepted->policy, *compiled, tolerated);
-	if (!warnings)
-		return tl::unexpected(warnings.error());
-	std::ranges::move(set_warnings, std::back_inserter(*warnings));
-	std::ranges::move(texts_of(accepted->warnings), std::back_inserter(*warnings));
-	std::string yaml = yaml_of(write, *accepted);
-	PreparedPolicy prepared{std::move(accepted->policy), *compiled,          std::move(accepted->stored),
-				std::move(*warnings),        accepted->language, std::move(yaml)};
-	add_findings(prepared.warnings, prepared.effective, *compiled, compile_other, compiler);
+	auto warnings =
+		NW_TRY(inherits_tests(write, completed) || accepted.is_unchanged || accepted.is_converted
+			       ? inherited_test_warnings(accepted.policy, compiled)
+			       : check_sent_tests(accepted.policy, compiled, tolerated));
+	std::ranges::move(set_warnings, std::back_inserter(warnings));
+	std::ranges::move(texts_of(accepted.warnings), std::back_inserter(warnings));
+	std::string yaml = yaml_of(write, accepted);
+	PreparedPolicy prepared{std::move(accepted.policy), compiled,          std::move(accepted.stored),
+				std::move(warnings),        accepted.language, std::move(yaml)};
+	add_findings(prepared.warnings, prepared.effective, compiled, compile_other, compiler);
 	warn_of_disabled_features(prepared, compiler.config);
 	if (write.mode == "enforce")
 		return prepared;
 	prepared.effective = effective_policy(std::move(prepared.effective), write.mode, config);
-	auto softened = compiler.compile(prepared.effective, config, compiler.facts);
-	if (!softened)
-		return tl::unexpected(softened.error());
-	prepared.compiled = std::move(*softened);
+	auto softened = NW_TRY(compiler.compile(prepared.effective, config, compiler.facts));
+	prepared.compiled = std::move(softened);
 	return prepared;
 }
 

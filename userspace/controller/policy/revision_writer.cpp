@@ -56,11 +56,9 @@ Result<PolicyWritten> RevisionWriter::once(const std::string &request,
 					   const std::function<Result<PolicyWritten>()> &act)
 {
 	catch_up();
-	auto before = done_before(request);
-	if (!before)
-		return tl::unexpected(before.error());
-	if (*before)
-		return std::move(**before);
+	auto before = NW_TRY(done_before(request));
+	if (before)
+		return std::move(*before);
 	auto done = act();
 	if (!done && done.error().kind == ErrorKind::conflict)
 		if (auto first = done_before(request); first && *first)
@@ -72,27 +70,21 @@ Result<std::optional<PolicyWritten>> RevisionWriter::done_before(const std::stri
 {
 	if (request.empty() || !current_.repository)
 		return std::nullopt;
-	const auto history = current_.repository->history();
-	if (!history)
-		return tl::unexpected(history.error());
-	const auto found = std::ranges::find(*history, request, &PolicyRecord::request);
-	if (found == history->end() || found->time < remembered_since())
+	const auto history = NW_TRY(current_.repository->history());
+	const auto found = std::ranges::find(history, request, &PolicyRecord::request);
+	if (found == history.end() || found->time < remembered_since())
 		return std::nullopt;
-	auto record = current_.repository->at(found->revision);
-	if (!record)
-		return tl::unexpected(record.error());
-	return result_of(std::move(*record));
+	auto record = NW_TRY(current_.repository->at(found->revision));
+	return result_of(std::move(record));
 }
 
 Result<bool> RevisionWriter::confirmed_before(const std::string &request) const
 {
 	if (request.empty() || !current_.repository)
 		return false;
-	const auto history = current_.repository->history();
-	if (!history)
-		return tl::unexpected(history.error());
-	const auto found = std::ranges::find(*history, request, &PolicyRecord::confirm_request);
-	return found != history->end() && found->confirm_time >= remembered_since();
+	const auto history = NW_TRY(current_.repository->history());
+	const auto found = std::ranges::find(history, request, &PolicyRecord::confirm_request);
+	return found != history.end() && found->confirm_time >= remembered_since();
 }
 
 std::string RevisionWriter::remembered_since() const
@@ -235,20 +227,17 @@ std::optional<Confirmation> RevisionWriter::requested_confirmation(const PolicyW
 
 Result<PolicyWritten> RevisionWriter::apply(const PolicyWrite &write, const PolicyConfig &config)
 {
-	if (const auto allowed = check_preconditions(write); !allowed)
-		return tl::unexpected(allowed.error());
+	NW_TRY(check_preconditions(write));
 	if (is_from_program(write))
 		(void)current_.document.load(); // An unreadable document must not block its replacement.
 	if (!is_from_program(write) || !completed_document(write.document, current_.state.record.document))
 		current_.document.unload_if_large();
 	activator_.make_room_for(write.document);
-	auto prepared = prepare_policy(compiler_, current_, write, config);
-	if (!prepared)
-		return tl::unexpected(prepared.error());
-	PolicyRecord next = successor(write, std::move(prepared->stored));
-	next.language = prepared->language;
+	auto prepared = NW_TRY(prepare_policy(compiler_, current_, write, config));
+	PolicyRecord next = successor(write, std::move(prepared.stored));
+	next.language = prepared.language;
 	if (current_.repository->takes_level(state::policy_hosts_version))
-		next.yaml = std::move(prepared->yaml);
+		next.yaml = std::move(prepared.yaml);
 	const bool means_the_same = current_.state.record.revision != 0 &&
 				    current_.document.equals(next.document) &&
 				    next.mode == current_.state.record.mode;
@@ -265,30 +254,26 @@ Result<PolicyWritten> RevisionWriter::apply(const PolicyWrite &write, const Poli
 	// The history must show which version of policy.url was loaded, even if the policy stays the same.
 	const bool records_version = write.source == "url" && !write.request.empty();
 	if (!is_same || write.confirm_s || records_version)
-		return commit(std::move(next), std::move(*prepared), config, requested_confirmation(write));
+		return commit(std::move(next), std::move(prepared), config, requested_confirmation(write));
 	// The revision stays, but it may be pending, or the policy section may have changed.
 	if (!activator_.is_current() || config != compiler_.config.policy)
-		if (const auto renewed = activator_.reconfigure(std::move(prepared->effective), config);
-		    !renewed)
-			return tl::unexpected(renewed.error());
-	return unchanged(std::move(prepared->warnings));
+		NW_TRY(activator_.reconfigure(std::move(prepared.effective), config));
+	return unchanged(std::move(prepared.warnings));
 }
 
 Result<PolicyWritten> RevisionWriter::commit(PolicyRecord next, PreparedPolicy prepared,
 					     const PolicyConfig &config,
 					     const std::optional<Confirmation> &confirmation)
 {
-	const auto bank = activator_.fill(prepared.compiled, compiler_.context(config, compiler_.facts));
-	if (!bank)
-		return tl::unexpected(bank.error());
+	const auto bank =
+		NW_TRY(activator_.fill(prepared.compiled, compiler_.context(config, compiler_.facts)));
 	PackablePolicy effective(std::move(prepared.effective));
 	if (next.document.size() >= large_document_bytes) // The store makes copies of the document.
 		effective.pack();
 	give_back_if_large(next.document.size());
-	if (auto recorded = store_for_client(next, confirmation); !recorded)
-		return tl::unexpected(recorded.error());
+	NW_TRY(store_for_client(next, confirmation));
 	log_test_warnings(next.revision, prepared.warnings);
-	activator_.finish_write(*bank, std::move(effective), prepared.compiled, config,
+	activator_.finish_write(bank, std::move(effective), prepared.compiled, config,
 				{next.revision, next.id});
 	return result_of(std::move(next), std::move(prepared.warnings));
 }
@@ -366,8 +351,7 @@ PolicyRecord RevisionWriter::restoring(const PolicyRecord &old, std::string auth
 // Commits `next` even if it cannot be enforced now, because its policy was active before.
 Result<PolicyWritten> RevisionWriter::force_rollback(const PolicyRecord &next)
 {
-	if (auto recorded = store(next, std::nullopt); !recorded)
-		return tl::unexpected(recorded.error());
+	NW_TRY(store(next, std::nullopt));
 	if (activator_.is_pending(next.revision))
 		activator_.activate_or_retry();
 	return result_of(next);
@@ -442,18 +426,16 @@ Result<PolicyWritten> RevisionWriter::take_back(std::uint64_t revision, const st
 Result<PolicyWritten> RevisionWriter::go_back(std::uint64_t revision, const std::string &author,
 					      const std::string &message, const std::string &request)
 {
-	const auto old = record_at(revision);
-	if (!old)
-		return tl::unexpected(old.error());
+	const auto old = NW_TRY(record_at(revision));
 	if (current_.state.confirmation && current_.state.confirmation->previous_revision != revision)
 		return fail(ErrorKind::conflict,
 			    text("policy: revision ", current_.state.confirmation->revision,
 				 " is awaiting confirmation: confirm it, or roll back to revision ",
 				 current_.state.confirmation->previous_revision));
-	PolicyWrite write{.document = old->document, .author = author, .message = message};
+	PolicyWrite write{.document = old.document, .author = author, .message = message};
 	write.source = "rollback";
-	write.name = old->name;
-	write.mode = old->mode;
+	write.name = old.name;
+	write.mode = old.mode;
 	if (write.message.empty())
 		write.message = text("back to revision ", revision);
 	activator_.make_room_for(write.document);
@@ -461,7 +443,7 @@ Result<PolicyWritten> RevisionWriter::go_back(std::uint64_t revision, const std:
 	if (!prepared)
 		return in_context(text("policy revision ", revision), prepared.error());
 	std::ranges::move(rollback_warnings(), std::inserter(prepared->warnings, prepared->warnings.begin()));
-	PolicyRecord next = restoring(*old, write.author, write.message, write.source);
+	PolicyRecord next = restoring(old, write.author, write.message, write.source);
 	next.request = request;
 	return commit(std::move(next), std::move(*prepared), compiler_.config.policy, std::nullopt);
 }

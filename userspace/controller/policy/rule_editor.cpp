@@ -67,16 +67,13 @@ Result<PolicyWritten> RuleEditor::edit(const PolicyWrite &asked, const api::Rule
 		activator_.is_current() && activator_.enforced() && write.mode == "enforce"
 			? &activator_.enforced()->get()
 			: nullptr;
-	if (auto ready = writer_.check_preconditions(write).and_then(
-		    [&] { return known ? Result<>() : current_.document.load(); });
-	    !ready)
-		return tl::unexpected(ready.error());
-	const auto accepted = known ? policy::accept_edit(*known, request_of(asked, target))
-				    : policy::accept_edit(policy::outline_of(current_.state.record.document),
-							  request_of(asked, target));
-	if (!accepted)
-		return tl::unexpected(accepted.error());
-	const policy::RuleEdit &change = accepted->edit;
+	NW_TRY(writer_.check_preconditions(write));
+	NW_TRY(known ? Result<>() : current_.document.load());
+	const auto accepted =
+		NW_TRY(known ? policy::accept_edit(*known, request_of(asked, target))
+			     : policy::accept_edit(policy::outline_of(current_.state.record.document),
+						   request_of(asked, target)));
+	const policy::RuleEdit &change = accepted.edit;
 	const policy::Warning hidden =
 		policy::unreached_warning(change.places.group, change.places.to.value_or(0), target.rule);
 
@@ -91,40 +88,36 @@ Result<PolicyWritten> RuleEditor::edit(const PolicyWrite &asked, const api::Rule
 			? delta_of(change)
 			: std::nullopt;
 	std::string why_hidden = delta && prepared->step.is_unreached ? hidden.what : "";
-	auto written = delta ? commit_edit(write, std::move(*delta), std::move(*prepared))
-			     : edit_document(write, change);
-	if (!written)
-		return written;
+	auto written = NW_TRY(delta ? commit_edit(write, std::move(*delta), std::move(*prepared))
+				    : edit_document(write, change));
 	for (const std::string &path : {policy::effect::group_path(change.places.group), hidden.path})
-		for (const std::string &warning : written->warnings)
+		for (const std::string &warning : written.warnings)
 			if (change.places.to && warning.starts_with(path + ": ") &&
 			    policy::effect::says_cancelled(warning))
 				why_hidden = warning.substr(path.size() + 2);
 	if (why_hidden.starts_with(
 		    hidden.what.substr(0, hidden.what.rfind(": ")))) // An edit of the tables knows no cause.
 		why_hidden = hidden.what;
-	std::erase_if(written->warnings,
+	std::erase_if(written.warnings,
 		      [&](const std::string &warning) { return !concerns_edit(warning, hidden.path); });
-	for (const policy::Warning &warning : accepted->warnings)
-		written->warnings.push_back(warning.path.starts_with("match")
-						    ? text(warning.path, ": ", warning.what)
-						    : warning.what);
+	for (const policy::Warning &warning : accepted.warnings)
+		written.warnings.push_back(warning.path.starts_with("match")
+						   ? text(warning.path, ": ", warning.what)
+						   : warning.what);
 	if (!why_hidden.empty())
-		written->warnings.push_back(std::move(why_hidden));
+		written.warnings.push_back(std::move(why_hidden));
 	return written;
 }
 
 Result<PolicyWritten> RuleEditor::edit_document(const PolicyWrite &write, const policy::RuleEdit &edit)
 {
-	auto document = current_.document.load().and_then(
-		[&] { return policy::edited(current_.state.record.document, std::span(&edit, 1)); });
-	if (!document)
-		return tl::unexpected(document.error());
-	if (*document == current_.state.record.document && activator_.is_current() && !write.confirm_s)
+	NW_TRY(current_.document.load());
+	auto document = NW_TRY(policy::edited(current_.state.record.document, std::span(&edit, 1)));
+	if (document == current_.state.record.document && activator_.is_current() && !write.confirm_s)
 		return writer_.unchanged();
-	const LargeWork work(document->size());
+	const LargeWork work(document.size());
 	PolicyWrite whole = write;
-	whole.document = *document;
+	whole.document = document;
 	whole.is_yaml = whole.is_by_hand = false;
 	return writer_.apply(whole, compiler_.config.policy);
 }
@@ -133,13 +126,11 @@ Result<PreparedEdit> RuleEditor::prepare_edit(const policy::RuleEdit &edit) cons
 {
 	if (!activator_.enforced() || !activator_.tables())
 		return fail(ErrorKind::unavailable, "no policy is active");
-	auto change = policy::read_change(activator_.enforced()->get(), edit);
-	if (!change)
-		return tl::unexpected(change.error());
+	auto change = NW_TRY(policy::read_change(activator_.enforced()->get(), edit));
 	return activator_.tables()
-		->after(activator_.enforced()->get(), *change, compiler_.budget())
+		->after(activator_.enforced()->get(), change, compiler_.budget())
 		.map([&](policy::Editor::Step &&step) {
-			return PreparedEdit{std::move(*change), std::move(step)};
+			return PreparedEdit{std::move(change), std::move(step)};
 		});
 }
 
@@ -169,13 +160,10 @@ Result<PolicyWritten> RuleEditor::commit_edit(const PolicyWrite &write, api::Pol
 	next.delta = std::move(delta);
 	auto warnings =
 		inherited_test_warnings(activator_.enforced()->get(), prepared.step.editor.compiled());
-	const auto bank = activator_.fill(prepared.step.editor.compiled(), compiler_.context());
-	if (!bank)
-		return tl::unexpected(bank.error());
-	if (auto recorded = writer_.store_for_client(next, writer_.requested_confirmation(write)); !recorded)
-		return tl::unexpected(recorded.error());
+	const auto bank = NW_TRY(activator_.fill(prepared.step.editor.compiled(), compiler_.context()));
+	NW_TRY(writer_.store_for_client(next, writer_.requested_confirmation(write)));
 	log_test_warnings(next.revision, warnings);
-	if (!activate_edit(*bank, std::move(prepared), {next.revision, next.id}) &&
+	if (!activate_edit(bank, std::move(prepared), {next.revision, next.id}) &&
 	    activator_.is_pending(next.revision))
 		activator_.activate_or_retry();
 	return writer_.result_of(std::move(next), std::move(warnings));

@@ -104,19 +104,15 @@ Result<Download> Backups::take(state::Store &store, BackupMetadata facts, const 
 	Turn turn(is_taken_);
 	if (!turn)
 		return fail(ErrorKind::unavailable, "backup: another backup is in progress: try again later");
-	if (auto space = check_disk_space(directory_, store.size().state_bytes + free_bytes_min_); !space)
-		return tl::unexpected(space.error());
+	NW_TRY(check_disk_space(directory_, store.size().state_bytes + free_bytes_min_));
 	const std::string path = directory_ + "/backup.db";
 	SystemFiles files;
-	if (auto removed = files.remove(path); !removed) // left by a killed process
-		return tl::unexpected(removed.error());
-	if (auto copied = store.backup_to(path); !copied)
-		return tl::unexpected(copied.error());
+	NW_TRY(files.remove(path)); // left by a killed process
+	NW_TRY(store.backup_to(path));
 	const auto end = state::check_copy(path);
 	const auto content = Mapping::of(path);
 	Fd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-	if (auto removed = files.remove(path); !removed)
-		return tl::unexpected(removed.error());
+	NW_TRY(files.remove(path));
 	if (!end || !content || !file)
 		return tl::unexpected(!end       ? end.error()
 				      : !content ? content.error()

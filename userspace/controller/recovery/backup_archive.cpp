@@ -230,28 +230,21 @@ Result<Backup> read_backup(std::string_view archive)
 							 "a manifest.json (is it encrypted, or compressed?)");
 	Parts parts(archive);
 	const auto manifest = parts.next(manifest_name);
-	const auto seal = manifest ? parts.next(seal_name) : manifest;
-	if (!seal)
-		return tl::unexpected(seal.error());
-	if (*seal != seal_of(*manifest, mac_in(*seal)))
+	const auto seal = NW_TRY(manifest ? parts.next(seal_name) : manifest);
+	if (seal != seal_of(*manifest, mac_in(seal)))
 		return altered("the SHA-256 of manifest.json does not match its seal");
-	const auto fields = read_manifest(*manifest);
-	if (!fields)
-		return tl::unexpected(fields.error());
+	const auto fields = NW_TRY(read_manifest(*manifest));
 	const auto keys = parts.next(keys_name);
-	const auto records = keys ? parts.next(records_name) : keys;
-	if (!records)
-		return tl::unexpected(records.error());
-	if (auto ended = parts.end(); !ended)
-		return tl::unexpected(ended.error());
+	const auto records = NW_TRY(keys ? parts.next(records_name) : keys);
+	NW_TRY(parts.end());
 	try {
-		for (const auto &[name, content] : {std::pair{keys_name, *keys}, {records_name, *records}})
-			if (fields->at("parts").at(name) != json::value(description_of(content)))
+		for (const auto &[name, content] : {std::pair{keys_name, *keys}, {records_name, records}})
+			if (fields.at("parts").at(name) != json::value(description_of(content)))
 				return altered(text(name, " does not match its SHA-256 in manifest.json"));
-		return Backup{.facts = facts_of(*fields),
+		return Backup{.facts = facts_of(fields),
 			      .manifest = *manifest,
-			      .seal = *seal,
-			      .records = *records,
+			      .seal = seal,
+			      .records = records,
 			      .copies = json::value_to<RootKeyCopies>(json::parse(*keys))};
 	} catch (const std::exception &error) {
 		return fail(ErrorKind::invalid_argument, text("backup: manifest.json: ", error.what()));

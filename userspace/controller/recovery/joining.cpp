@@ -37,9 +37,8 @@ Result<> keep_marker(Files &files, const std::string &from, const std::string &t
 	if (!marker)
 		return marker.error().kind == ErrorKind::not_found ? Result<>()
 								   : tl::unexpected(marker.error());
-	return make_private_directory(directory_of(to)).and_then([&] {
-		return write_whole(files, to, *marker);
-	});
+	NW_TRY(make_private_directory(directory_of(to)));
+	return write_whole(files, to, *marker);
 }
 
 } // namespace
@@ -51,9 +50,8 @@ std::string stays_apart_path_of(const ClusterConfig &cluster)
 
 Result<> stay_apart(Files &files, const Config &config)
 {
-	return write_whole(files, stays_apart_path_of(*config.cluster), "").and_then([&] {
-		return forget_take_over(files, config);
-	});
+	NW_TRY(write_whole(files, stays_apart_path_of(*config.cluster), ""));
+	return forget_take_over(files, config);
 }
 
 std::vector<std::string> other_seeds_of(const ClusterConfig &cluster)
@@ -93,10 +91,7 @@ cluster::MemberOptions Joining::options() const
 Result<ClusterConfig> Joining::settle()
 {
 	ClusterConfig cluster = *deps_.config.cluster;
-	const auto choice = read_take_over(deps_.files, deps_.config);
-	if (!choice)
-		return tl::unexpected(choice.error());
-	choice_ = *choice;
+	choice_ = NW_TRY(read_take_over(deps_.files, deps_.config));
 	if (cluster.join_seeds.empty())
 		return cluster;
 	const auto self = cluster::load_or_create_node_id(deps_.files, cluster.node_id_path);
@@ -161,9 +156,7 @@ Result<ClusterConfig> Joining::join_instead(ClusterConfig cluster)
 	auto done = deps_.files.remove(beside + "/tls/node.crt");
 	if (!done)
 		return tl::unexpected(done.error());
-	const auto entry = cluster::enter(joining, deps_.files);
-	if (!entry)
-		return tl::unexpected(entry.error());
+	const auto entry = NW_TRY(cluster::enter(joining, deps_.files));
 	const Replacement replacement{.aside = text(aside_infix, format_basic_time(deps_.now_ms() / 1000)),
 				      .replaced = {cluster.data_directory},
 				      .dropped = {deps_.store.directory}};
@@ -175,7 +168,7 @@ Result<ClusterConfig> Joining::join_instead(ClusterConfig cluster)
 		       });
 	if (!done)
 		return tl::unexpected(done.error());
-	log::info(text("joined cluster ", entry->identity.cluster_id,
+	log::info(text("joined cluster ", entry.identity.cluster_id,
 		       "; the previous records are set aside as ", deps_.store.directory, replacement.aside));
 	return cluster;
 }

@@ -109,10 +109,8 @@ struct Machine {
 	Result<std::unique_ptr<cluster::Member>> start(SeedProbe probe = cluster::look_at_listener)
 	{
 		Joining join = joining(std::move(probe));
-		const auto settled = join.settle();
-		if (!settled)
-			return tl::unexpected(settled.error());
-		auto member = cluster::Member::start(options(*settled), files);
+		const auto settled = NW_TRY(join.settle());
+		auto member = cluster::Member::start(options(settled), files);
 		if (member)
 			join.finish();
 		return member;

@@ -28,22 +28,17 @@ Result<json::object> read_tokens(Files &files, const std::string &path)
 		return json::object{{"tokens", json::array()}};
 	if (!content)
 		return tl::unexpected(content.error());
-	if (const auto loaded = cluster::load_bootstrap_tokens(files, path); !loaded)
-		return tl::unexpected(loaded.error());
+	NW_TRY(cluster::load_bootstrap_tokens(files, path));
 	std::string converted;
-	const auto readable = utf8_of(*content, converted); // as load_bootstrap_tokens read it
-	if (!readable)
-		return tl::unexpected(readable.error());
-	return json::parse(*readable).as_object();
+	const auto readable = NW_TRY(utf8_of(*content, converted)); // as load_bootstrap_tokens read it
+	return json::parse(readable).as_object();
 }
 
 Result<> write_tokens(Files &files, const std::string &path, const json::object &document)
 {
 	const std::string content = json::serialize(document) + '\n';
-	if (const auto parsed = cluster::parse_bootstrap_tokens(content); !parsed)
-		return tl::unexpected(parsed.error());
-	if (const auto made = make_directories(directory_of(path)); !made)
-		return made;
+	NW_TRY(cluster::parse_bootstrap_tokens(content));
+	NW_TRY(make_directories(directory_of(path)));
 	return write_whole(files, path, content, 0600);
 }
 
@@ -62,10 +57,8 @@ std::string token_path_of(const Config &config)
 Result<> add_bootstrap_token(Files &files, const std::string &path, const std::string &kid,
 			     std::int64_t now_ms)
 {
-	auto document = read_tokens(files, path);
-	if (!document)
-		return tl::unexpected(document.error());
-	json::array &tokens = document->at("tokens").as_array();
+	auto document = NW_TRY(read_tokens(files, path));
+	json::array &tokens = document.at("tokens").as_array();
 	for (const json::value &token : tokens)
 		if (token.at("kid").as_string() == kid)
 			return fail(ErrorKind::conflict,
@@ -76,15 +69,13 @@ Result<> add_bootstrap_token(Files &files, const std::string &path, const std::s
 	if (!tokens.empty())
 		token["valid_from"] = format_time(now_ms);
 	tokens.push_back(std::move(token));
-	return write_tokens(files, path, *document);
+	return write_tokens(files, path, document);
 }
 
 Result<> remove_bootstrap_token(Files &files, const std::string &path, const std::string &kid)
 {
-	auto document = read_tokens(files, path);
-	if (!document)
-		return tl::unexpected(document.error());
-	json::array &tokens = document->at("tokens").as_array();
+	auto document = NW_TRY(read_tokens(files, path));
+	json::array &tokens = document.at("tokens").as_array();
 	const auto token = std::ranges::find_if(
 		tokens, [&](const json::value &each) { return each.at("kid").as_string() == kid; });
 	if (token == tokens.end())
@@ -93,7 +84,7 @@ Result<> remove_bootstrap_token(Files &files, const std::string &path, const std
 		return fail(ErrorKind::conflict, text("bootstrap token: '", kid, "' is the only token in ",
 						      path, ": create another one first"));
 	tokens.erase(token);
-	return write_tokens(files, path, *document);
+	return write_tokens(files, path, document);
 }
 
 cluster::IdentityPaths identity_paths_of(const Config &config)

@@ -34,8 +34,7 @@ Result<std::string> load_or_generate_node_id(Files &files, const std::string &pa
 		log::warning(text(path, ": empty or cut off, as after a crash: this node gets a new id"));
 	}
 	std::string generated = crypto::random_uuid();
-	if (auto written = write_whole(files, path, generated + '\n'); !written)
-		return tl::unexpected(std::move(written.error()));
+	NW_TRY(write_whole(files, path, generated + '\n'));
 	return generated;
 }
 

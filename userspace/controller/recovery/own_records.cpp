@@ -75,17 +75,15 @@ std::size_t count_other_nodes(const std::vector<state::Record> &records)
 
 Result<OwnRecords> read_own_records(const state::Store &store)
 {
-	const auto records = store.list("");
-	if (!records)
-		return tl::unexpected(records.error());
+	const auto records = NW_TRY(store.list(""));
 	OwnRecords own;
-	for (const state::Record &record : *records) {
+	for (const state::Record &record : records) {
 		if (record.key == cluster::key::cluster_id)
 			own.cluster_id = record.value;
 		if (record.key == cluster::key::epoch)
 			own.epoch = parse_number(record.value, UINT64_MAX).value_or(own.epoch);
 	}
-	own.made = words_for(*records, count_other_nodes(*records));
+	own.made = words_for(records, count_other_nodes(records));
 	return own;
 }
 
@@ -94,10 +92,8 @@ Result<std::optional<OwnRecords>> inspect_own_records(const state::Options &opti
 	std::error_code unused;
 	if (!std::filesystem::exists(options.directory + "/state.db", unused))
 		return std::nullopt;
-	const auto store = state::Store::open(options);
-	if (!store)
-		return tl::unexpected(store.error());
-	return read_own_records(**store).map([](OwnRecords &&own) { return std::optional(std::move(own)); });
+	const auto store = NW_TRY(state::Store::open(options));
+	return read_own_records(*store).map([](OwnRecords &&own) { return std::optional(std::move(own)); });
 }
 
 } // namespace neuwerk::daemon

@@ -99,8 +99,8 @@ Result<> undo(Files &files, const Moves &moves)
 
 Result<> forget(Files &files, const std::string &plan_path)
 {
-	return files.remove(plan_path).and_then(
-		[&] { return files.sync_directory(directory_of(plan_path)); });
+	NW_TRY(files.remove(plan_path));
+	return files.sync_directory(directory_of(plan_path));
 }
 
 std::string written(const Replacement &replacement)
@@ -136,11 +136,9 @@ bool is_there(const std::string &path)
 
 Result<> replace_together(Files &files, const std::string &plan_path, const Replacement &replacement)
 {
-	if (auto movable = check_movable(replacement); !movable)
-		return movable;
+	NW_TRY(check_movable(replacement));
 	for (const std::string &path : replacement.replaced)
-		if (auto synced = files.sync_directory(directory_of(path)); !synced)
-			return synced;
+		NW_TRY(files.sync_directory(directory_of(path)));
 	const auto plan_before = files.read(plan_path); // of a replacement that cannot be completed
 	Moves moves;
 	auto done = write_whole(files, plan_path, written(replacement));
@@ -167,13 +165,11 @@ Result<bool> finish_replacement(Files &files, const std::string &plan_path)
 		return false;
 	if (!content)
 		return tl::unexpected(content.error());
-	const auto replacement = read_plan(*content);
-	if (!replacement)
-		return tl::unexpected(replacement.error());
+	const auto replacement = NW_TRY(read_plan(*content));
 	Moves moves;
-	return carry_out(files, *replacement, moves)
-		.and_then([&] { return forget(files, plan_path); })
-		.map([] { return true; });
+	NW_TRY(carry_out(files, replacement, moves));
+	NW_TRY(forget(files, plan_path));
+	return true;
 }
 
 } // namespace neuwerk::daemon

@@ -39,46 +39,34 @@ public:
 
 	Result<std::string> from_archive()
 	{
-		auto opened = open_archive(files_, wanted_.archive, token_path_of(config_));
-		if (!opened)
-			return tl::unexpected(opened.error());
-		const BackupMetadata &facts = opened->backup.facts;
+		auto opened = NW_TRY(open_archive(files_, wanted_.archive, token_path_of(config_)));
+		const BackupMetadata &facts = opened.backup.facts;
 		const bool is_cluster = !facts.cluster_id.empty();
 		if (is_cluster && !config_.cluster)
 			return fail(ErrorKind::conflict,
 				    text("restore: this is a backup of cluster ", facts.cluster_id,
 					 ", but this node is configured as standalone: add the section "
 					 "`cluster` with its `bind`"));
-		if (auto vacant = check_vacant(!is_cluster); !vacant)
-			return tl::unexpected(vacant.error());
-		if (auto made = make_private_directory(staging_); !made)
-			return tl::unexpected(made.error());
-		if (auto written = files_.write_synced(staging_ + "/state.db", opened->backup.records);
-		    !written)
-			return tl::unexpected(written.error());
+		NW_TRY(check_vacant(!is_cluster));
+		NW_TRY(make_private_directory(staging_));
+		NW_TRY(files_.write_synced(staging_ + "/state.db", opened.backup.records));
 		if (!facts.blocks.empty())
-			if (auto written = files_.write_synced(staging_ + blocks_file, facts.blocks);
-			    !written)
-				return tl::unexpected(written.error());
+			NW_TRY(files_.write_synced(staging_ + blocks_file, facts.blocks));
 		const Result<std::string> done =
-			is_cluster ? as_cluster(opened->tokens, std::move(opened->root),
+			is_cluster ? as_cluster(opened.tokens, std::move(opened.root),
 						crypto::generate_private_key(crypto::KeyType::p256))
-				   : as_appliance(opened->root);
-		return done ? Result<std::string>(text("restored ", opened->description, *done)) : done;
+				   : as_appliance(opened.root);
+		return done ? Result<std::string>(text("restored ", opened.description, *done)) : done;
 	}
 
 	Result<std::string> from_own_records()
 	{
-		auto key_pem = key_of_own_records(files_, config_);
-		if (!key_pem)
-			return key_pem;
+		auto key_pem = NW_TRY(key_of_own_records(files_, config_));
 		auto tokens = cluster::load_bootstrap_tokens(files_, token_path_of(config_));
 		if (!tokens && tokens.error().kind != ErrorKind::not_found)
 			return tl::unexpected(tokens.error());
-		const auto end = state::salvage(paths_.store_directory, staging_);
-		if (!end)
-			return tl::unexpected(end.error());
-		const std::string found = describe(*end);
+		const auto end = NW_TRY(state::salvage(paths_.store_directory, staging_));
+		const std::string found = describe(end);
 		if (!wanted_.set_aside)
 			return fail(ErrorKind::conflict,
 				    text("restore: nothing was changed; ", found,
@@ -87,7 +75,7 @@ public:
 					 "remaining node, then add --set-aside on the node with the highest "
 					 "term, then the highest index"));
 		const auto done = as_cluster(tokens ? *tokens : cluster::BootstrapTokens{}, std::nullopt,
-					     std::move(*key_pem));
+					     std::move(key_pem));
 		return done ? Result<std::string>(found + *done) : done;
 	}
 
@@ -123,8 +111,7 @@ private:
 	// second migration would overwrite the restored records.
 	[[nodiscard]] Result<> take_places(std::vector<std::string> replaced)
 	{
-		if (auto synced = files_.sync_directory(staging_); !synced)
-			return synced;
+		NW_TRY(files_.sync_directory(staging_));
 		Replacement replacement{.aside = text(".before-restore-", format_basic_time(now_ms_ / 1000)),
 					.replaced = std::move(replaced),
 					.dropped = {}};
@@ -148,33 +135,22 @@ private:
 	Result<std::string> as_cluster(const cluster::BootstrapTokens &tokens,
 				       std::optional<cluster::RootKey> root, std::string key_pem)
 	{
-		auto node_id = cluster::load_or_create_node_id(files_, paths_.node_id);
-		if (!node_id)
-			return node_id;
-		const auto incarnation = cluster::begin_incarnation(files_, successor_of(paths_.incarnation));
-		if (!incarnation)
-			return tl::unexpected(incarnation.error());
-		const auto epoch = cluster::begin_epoch(store_options(),
-							{.node_id = *node_id,
-							 .incarnation = *incarnation,
-							 .instance_id = crypto::random_uuid(),
-							 .endpoint = config_.cluster->advertise,
-							 .key_pem = std::move(key_pem),
-							 .root_key = std::move(root)},
-							tokens, now_ms_);
-		if (!epoch)
-			return tl::unexpected(epoch.error());
-		const auto done =
-			cluster::save_tls(files_, successor_of(paths_.tls_directory), epoch->tls)
-				.and_then([&] {
-					return take_places({paths_.store_directory, paths_.incarnation,
-							    paths_.tls_directory});
-				});
-		if (!done)
-			return tl::unexpected(done.error());
+		auto node_id = NW_TRY(cluster::load_or_create_node_id(files_, paths_.node_id));
+		const auto incarnation =
+			NW_TRY(cluster::begin_incarnation(files_, successor_of(paths_.incarnation)));
+		const auto epoch = NW_TRY(cluster::begin_epoch(store_options(),
+							       {.node_id = node_id,
+								.incarnation = incarnation,
+								.instance_id = crypto::random_uuid(),
+								.endpoint = config_.cluster->advertise,
+								.key_pem = std::move(key_pem),
+								.root_key = std::move(root)},
+							       tokens, now_ms_));
+		NW_TRY(cluster::save_tls(files_, successor_of(paths_.tls_directory), epoch.tls));
+		NW_TRY(take_places({paths_.store_directory, paths_.incarnation, paths_.tls_directory}));
 		const std::string &advertise = config_.cluster->advertise;
-		return text("this node is the only voter of epoch ", epoch->epoch, " of cluster ",
-			    epoch->cluster_id,
+		return text("this node is the only voter of epoch ", epoch.epoch, " of cluster ",
+			    epoch.cluster_id,
 			    "\nstart neuwerkd here; nodes of the older epoch are refused: on each, run "
 			    "`neuwerkctl node reset-identity`, then start it with cluster.join_seed ",
 			    advertise.substr(0, advertise.rfind(':') + 1),
@@ -184,13 +160,9 @@ private:
 
 	Result<std::string> as_appliance(const cluster::RootKey &root)
 	{
-		if (const auto opened = state::Store::open(store_options()); !opened)
-			return tl::unexpected(opened.error());
-		const auto done = write_whole(files_, successor_of(secret_path_), root.bytes()).and_then([&] {
-			return take_places({secret_path_, paths_.store_directory});
-		});
-		if (!done)
-			return tl::unexpected(done.error());
+		NW_TRY(state::Store::open(store_options()));
+		NW_TRY(write_whole(files_, successor_of(secret_path_), root.bytes()));
+		NW_TRY(take_places({secret_path_, paths_.store_directory}));
 		return text("start neuwerkd here",
 			    config_.cluster ? "; it creates a cluster from these records" : "",
 			    "; do not start a second appliance from this backup: both would use the same "

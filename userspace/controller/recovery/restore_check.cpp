@@ -36,8 +36,7 @@ class CopyPlace {
 public:
 	[[nodiscard]] static Result<CopyPlace> take(const std::string &path)
 	{
-		if (auto made = make_private_directory(path); !made)
-			return tl::unexpected(made.error());
+		NW_TRY(make_private_directory(path));
 		Fd lock(open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
 		if (!lock)
 			return tl::unexpected(system_error("open", path, errno));
@@ -136,34 +135,24 @@ int refuse(const Error &error, int exit_code)
 
 Result<OpenedBackup> open_archive(Files &files, const std::string &archive, const std::string &token_path)
 {
-	auto file = Mapping::of(archive);
-	if (!file)
-		return tl::unexpected(file.error());
-	auto backup = read_backup(file->view());
-	if (!backup)
-		return tl::unexpected(backup.error());
-	auto tokens = cluster::load_bootstrap_tokens(files, token_path);
-	if (!tokens)
-		return tl::unexpected(tokens.error());
-	auto root = open_backup(*backup, *tokens);
-	if (!root)
-		return tl::unexpected(root.error());
-	const BackupMetadata &facts = backup->facts;
+	auto file = NW_TRY(Mapping::of(archive));
+	auto backup = NW_TRY(read_backup(file.view()));
+	auto tokens = NW_TRY(cluster::load_bootstrap_tokens(files, token_path));
+	auto root = NW_TRY(open_backup(backup, tokens));
+	const BackupMetadata &facts = backup.facts;
 	std::string description =
 		text(facts.cluster_id.empty() ? text("the appliance ", facts.node_id)
 					      : text("cluster ", facts.cluster_id, " in epoch ", facts.epoch),
 		     " as of ", facts.created, ", index ", facts.index, " of term ", facts.term,
 		     ", by neuwerkd ", facts.version, '\n');
-	return OpenedBackup{std::move(*file), std::move(*backup), std::move(*tokens), std::move(*root),
+	return OpenedBackup{std::move(file), std::move(backup), std::move(tokens), std::move(root),
 			    std::move(description)};
 }
 
 Result<std::string> check_archive(Files &files, const std::string &archive, const std::string &token_path)
 {
-	const auto opened = open_archive(files, archive, token_path);
-	if (!opened)
-		return tl::unexpected(opened.error());
-	return text("the backup is intact, and the token file decrypts it: ", opened->description);
+	const auto opened = NW_TRY(open_archive(files, archive, token_path));
+	return text("the backup is intact, and the token file decrypts it: ", opened.description);
 }
 
 Result<std::string> key_of_own_records(Files &files, const Config &config)
@@ -190,19 +179,12 @@ Result<std::string> check_own_records(Files &files, const Config &config)
 	if (is_there(restoring_path_of(config)))
 		return fail(ErrorKind::conflict, "restore: an earlier restore was interrupted: to finish it, "
 						 "start neuwerkd or repeat that command with --set-aside");
-	if (const auto key = key_of_own_records(files, config); !key)
-		return key;
+	NW_TRY(key_of_own_records(files, config));
 	const std::string store = identity_paths_of(config).store_directory;
-	auto path = place_for(bytes_in(store), config);
-	if (!path)
-		return path;
-	const auto place = CopyPlace::take(*path);
-	if (!place)
-		return tl::unexpected(place.error());
-	const auto end = end_of(store, *place);
-	if (!end)
-		return tl::unexpected(end.error());
-	return text(describe(*end),
+	auto path = NW_TRY(place_for(bytes_in(store), config));
+	const auto place = NW_TRY(CopyPlace::take(path));
+	const auto end = NW_TRY(end_of(store, place));
+	return text(describe(end),
 		    "restore on the node with the highest term; if terms are equal, the highest index\n");
 }
 

@@ -41,16 +41,14 @@ Result<std::optional<TakeOver>> read_take_over(Files &files, const Config &confi
 
 Result<> choose_take_over(Files &files, const Config &config, TakeOver choice)
 {
-	return make_directories(config.paths.state).and_then([&] {
-		return write_whole(files, take_over_path_of(config), text(name_of(choice), '\n'));
-	});
+	NW_TRY(make_directories(config.paths.state));
+	return write_whole(files, take_over_path_of(config), text(name_of(choice), '\n'));
 }
 
 Result<> forget_take_over(Files &files, const Config &config)
 {
-	return files.remove(take_over_path_of(config)).and_then([&] {
-		return files.sync_directory(config.paths.state);
-	});
+	NW_TRY(files.remove(take_over_path_of(config)));
+	return files.sync_directory(config.paths.state);
 }
 
 } // namespace neuwerk::daemon

@@ -147,13 +147,11 @@ void ApiListeners::serve_api()
 
 Result<> ApiListeners::open_https(const Listeners &addresses)
 {
-	const auto tls = cluster_.retry_write([&] {
+	const auto tls = NW_TRY(cluster_.retry_write([&] {
 		return api::prepare_tls(tls_options(context_, addresses), cluster_.store(),
 					cluster_.sealing());
-	});
-	if (!tls)
-		return tl::unexpected(tls.error());
-	api::ServerOptions options = options_for(addresses.http, *tls);
+	}));
+	api::ServerOptions options = options_for(addresses.http, tls);
 	options.renew_certificate = [this, addresses] {
 		return api::renew_tls(tls_options(context_, addresses), cluster_.store(), cluster_.sealing());
 	};
@@ -216,10 +214,7 @@ Result<> ApiListeners::open(Listener &listener, api::ServerOptions options, cons
 		api::admit_control_plane_tokens(routes, services, *subscription, authenticate, options);
 	users_.watch_requests(routes, authenticate);
 	watch_admin_requests(routes, options, authenticate, std::bind_front(&Changes::record, &changes_));
-	auto server = api::Server::start(options, std::move(routes), authenticate);
-	if (!server)
-		return tl::unexpected(server.error());
-	listener.server = std::move(*server);
+	listener.server = NW_TRY(api::Server::start(options, std::move(routes), authenticate));
 	if (is_admin)
 		return {};
 	fabric_.serve_routed(*listener.server);

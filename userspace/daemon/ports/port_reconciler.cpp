@@ -49,14 +49,11 @@ void PortReconciler::follow(const dataplane::PortsState &ports)
 
 Result<> PortReconciler::follow_addresses()
 {
-	auto facts = deps_.read_port_states();
-	if (!facts)
-		return tl::unexpected(facts.error());
-	if (auto prepared = deps_.prepare_host(*facts); !prepared)
-		return prepared;
-	announce_changes(*facts);
-	remember_networks(*facts, deps_.control.facts());
-	if (auto changed = deps_.control.surroundings_changed(std::move(*facts)); !changed)
+	auto facts = NW_TRY(deps_.read_port_states());
+	NW_TRY(deps_.prepare_host(facts));
+	announce_changes(facts);
+	remember_networks(facts, deps_.control.facts());
+	if (auto changed = deps_.control.surroundings_changed(std::move(facts)); !changed)
 		return fail(changed.error().kind,
 			    text("an address change was not applied: ", changed.error().what));
 	return {};

@@ -29,10 +29,8 @@ Result<> prepare_host(const Config &config, Files &files, const Facts &now, cons
 		if (now[i].index == 0 || now[i].index == before[i].index)
 			continue;
 		HostBefore host(files, config.paths.state, has_served(config));
-		if (auto changed = change_port_settings(host, now[i].interface); !changed)
-			return changed;
-		if (auto changed = ignore_client_routers(host, config.dataplane.ports[i]); !changed)
-			return changed;
+		NW_TRY(change_port_settings(host, now[i].interface));
+		NW_TRY(ignore_client_routers(host, config.dataplane.ports[i]));
 	}
 	return ensure_snat_address(config.dataplane, now);
 }
@@ -98,15 +96,10 @@ Result<> PortSupervisor::start_watches()
 {
 	EventLoop &loop = context_.loop;
 	const auto reconcile = [this] { this->reconcile(); };
-	return link_watch_.start(loop, HostWatch::links_and_addresses | RTMGRP_TC, {}, reconcile)
-		.and_then([&] {
-			return route_watch_.start(loop, HostWatch::routes | HostWatch::rules, route_pause,
-						  reconcile);
-		})
-		.and_then([&] {
-			return settings_watch_.start(loop, HostWatch::settings, settings_pause,
-						     [this] { repair_host_settings(); });
-		});
+	NW_TRY(link_watch_.start(loop, HostWatch::links_and_addresses | RTMGRP_TC, {}, reconcile));
+	NW_TRY(route_watch_.start(loop, HostWatch::routes | HostWatch::rules, route_pause, reconcile));
+	return settings_watch_.start(loop, HostWatch::settings, settings_pause,
+				     [this] { repair_host_settings(); });
 }
 
 void PortSupervisor::reconcile()

@@ -111,16 +111,13 @@ Result<> set_up(Files &files, const std::string &config_path, SetupWish request,
 	const auto before = files.read(config_path);
 	if (!before && before.error().kind != ErrorKind::not_found)
 		return tl::unexpected(before.error());
-	const auto plan = ask_for_interfaces(request, host, answers, out).and_then([&] {
-		return plan_setup(request, host);
-	});
-	if (!plan)
-		return tl::unexpected(plan.error());
-	if (before == plan->config) {
+	NW_TRY(ask_for_interfaces(request, host, answers, out));
+	const auto plan = NW_TRY(plan_setup(request, host));
+	if (before == plan.config) {
 		out << config_path << " is already up to date\n";
 		return {};
 	}
-	show(*plan, request, config_path, out);
+	show(plan, request, config_path, out);
 	const std::string aside = config_path + ".before-setup";
 	if (before && !request.may_replace)
 		return unchanged(
@@ -131,7 +128,7 @@ Result<> set_up(Files &files, const std::string &config_path, SetupWish request,
 		done = before ? write_whole(files, aside, *before)
 			      : make_directories(directory_of(config_path));
 	if (done)
-		done = write_whole(files, config_path, plan->config, config_mode);
+		done = write_whole(files, config_path, plan.config, config_mode);
 	if (done)
 		out << "written. Next: "
 		    << (before ? "systemctl restart neuwerkd" : "systemctl enable --now neuwerk.target")

@@ -145,10 +145,7 @@ Result<HostAccess> plan_access(const SetupWish &request, const SetupHost &host,
 		const bool is_outside =
 			is_admin_outside || has_session_on(request.outside, HttpConfig::default_port, losses);
 		const nw_side side = is_outside ? NW_SIDE_BOTH : NW_SIDE_INSIDE;
-		const auto section = http_section_for(request, host, side);
-		if (!section)
-			return tl::unexpected(section.error());
-		access.http_section = *section;
+		access.http_section = NW_TRY(http_section_for(request, host, side));
 		add_entry(entries, {.protocol = IPPROTO_TCP, .port = HttpConfig::default_port, .side = side},
 			  "API");
 	}

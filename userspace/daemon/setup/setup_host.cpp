@@ -46,14 +46,10 @@ Result<SetupHost> read_setup_host(Files &files)
 	for (const auto *each = all.get(); each->if_name; each++)
 		if (std::string_view(each->if_name) != "lo")
 			names.emplace_back(each->if_name);
-	const auto facts = read_port_states(names, true);
-	if (!facts)
-		return tl::unexpected(facts.error());
-	auto view = view_host(files, "");
-	if (!view)
-		return tl::unexpected(view.error());
-	SetupHost host{{}, std::move(*view), program_of};
-	std::ranges::transform(*facts, std::back_inserter(host.interfaces), interface_of);
+	const auto facts = NW_TRY(read_port_states(names, true));
+	auto view = NW_TRY(view_host(files, ""));
+	SetupHost host{{}, std::move(view), program_of};
+	std::ranges::transform(facts, std::back_inserter(host.interfaces), interface_of);
 	return host;
 }
 

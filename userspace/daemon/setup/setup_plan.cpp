@@ -108,8 +108,7 @@ Result<SetupPlan> plan_setup(const SetupWish &request, const SetupHost &host)
 			    text("management: ", request.management,
 				 " is a data port: choose a third interface, or omit --management"));
 	if (!request.management.empty())
-		if (const auto found = find_interface(host, "management", request.management); !found)
-			return tl::unexpected(found.error());
+		NW_TRY(find_interface(host, "management", request.management));
 	auto losses = losses_of(host.view, {{request.inside, request.outside}, {}}, request.management);
 	std::erase_if(losses, [&](const Loss &loss) { // A running DNS proxy needs no entry.
 		return loss.port == NS_DEFAULTPORT && host.program_of(loss.inode) == "neuwerkd";
@@ -118,19 +117,16 @@ Result<SetupPlan> plan_setup(const SetupWish &request, const SetupHost &host)
 	if (needs_ipv6) // a host service then keeps IPv6 sessions too
 		for (Loss &loss : losses)
 			loss.is_ipv6 = false;
-	const auto access = plan_access(request, host, losses);
-	if (!access)
-		return tl::unexpected(access.error());
-	SetupPlan plan{config_of(request, *access), warnings_about(*inside, *outside, losses)};
-	plan.warnings.insert(plan.warnings.end(), access->warnings.begin(), access->warnings.end());
+	const auto access = NW_TRY(plan_access(request, host, losses));
+	SetupPlan plan{config_of(request, access), warnings_about(*inside, *outside, losses)};
+	plan.warnings.insert(plan.warnings.end(), access.warnings.begin(), access.warnings.end());
 	if (needs_ipv6) // `dataplane` is the last section
 		plan.config += "  ipv6: true  # a data port has only IPv6\n";
 	const auto valid = parse_config(plan.config);
 	if (!valid)
 		return fail(ErrorKind::conflict,
 			    text("this host must be configured manually: ", valid.error().what));
-	if (auto servable = add_port_report(host.survey_ports(valid->dataplane.ports), plan); !servable)
-		return tl::unexpected(servable.error());
+	NW_TRY(add_port_report(host.survey_ports(valid->dataplane.ports), plan));
 	if (host.survey_conflicts)
 		std::ranges::move(host.survey_conflicts(*valid), std::back_inserter(plan.warnings));
 	return plan;

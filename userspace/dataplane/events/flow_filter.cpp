@@ -14,10 +14,8 @@ Result<FlowFilter> FlowFilter::read(const v1::ListFlowsRequest &request, std::sp
 {
 	FlowFilter filter;
 	for (const std::string &words : request.networks()) {
-		const auto network = parse_network(words);
-		if (!network)
-			return tl::unexpected(network.error());
-		filter.networks_.push_back(*network);
+		const auto network = NW_TRY(parse_network(words));
+		filter.networks_.push_back(network);
 	}
 	filter.ports_.assign(request.ports().begin(), request.ports().end());
 	filter.protocols_.assign(request.protocols().begin(), request.protocols().end());

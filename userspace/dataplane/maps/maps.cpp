@@ -93,10 +93,7 @@ Result<PinnedMaps> PinnedMaps::open(const std::string &directory, MapUser user)
 		const Access access = user == MapUser::poller ? row.poller : Access::write;
 		if (access == Access::none)
 			continue;
-		auto map = Map::open(text(directory, '/', row.name), row.value_bytes, access);
-		if (!map)
-			return tl::unexpected(map.error());
-		maps.*row.member = std::move(*map);
+		maps.*row.member = NW_TRY(Map::open(text(directory, '/', row.name), row.value_bytes, access));
 	}
 	return maps;
 }

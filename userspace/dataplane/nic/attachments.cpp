@@ -128,17 +128,16 @@ std::string tcx_warning(const std::string &interface, std::uint32_t ifindex)
 
 Result<> attach_tc_program(std::uint32_t ifindex, int program_fd)
 {
-	if (auto free = check_tc_priority(ifindex); !free)
-		return free;
+	NW_TRY(check_tc_priority(ifindex));
 	bpf_tc_hook hook = ingress_of(ifindex);
 	if (const int error = -bpf_tc_hook_create(&hook); error != 0 && error != EEXIST)
 		return tc_failure("add", error);
 	if (auto added = add_filter(hook, filter_handle, program_fd); !added || is_tc_filter_first(ifindex))
 		return added.and_then([&] { return remove_filter(hook, spare_handle); });
-	return add_filter(hook, spare_handle, program_fd)
-		.and_then([&] { return remove_filter(hook, filter_handle); })
-		.and_then([&] { return add_filter(hook, filter_handle, program_fd); })
-		.and_then([&] { return remove_filter(hook, spare_handle); });
+	NW_TRY(add_filter(hook, spare_handle, program_fd));
+	NW_TRY(remove_filter(hook, filter_handle));
+	NW_TRY(add_filter(hook, filter_handle, program_fd));
+	return remove_filter(hook, spare_handle);
 }
 
 Result<> detach_tc_program(std::uint32_t ifindex)
@@ -147,8 +146,7 @@ Result<> detach_tc_program(std::uint32_t ifindex)
 		return {};
 	bpf_tc_hook hook = ingress_of(ifindex);
 	for (const std::uint32_t handle : {spare_handle, filter_handle})
-		if (auto removed = remove_filter(hook, handle); !removed)
-			return removed;
+		NW_TRY(remove_filter(hook, handle));
 	if (tc_filters(ifindex).empty()) {
 		hook.attach_point = static_cast<bpf_tc_attach_point>(BPF_TC_INGRESS | BPF_TC_EGRESS);
 		(void)bpf_tc_hook_destroy(&hook);

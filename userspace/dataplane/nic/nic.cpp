@@ -257,10 +257,8 @@ Result<> write_setting(const NicSetting &setting)
 {
 	Device device(setting.interface);
 	const int error = write_value(device, setting) ? 0 : errno;
-	const auto now = read_setting(setting.interface, setting.name);
-	if (!now)
-		return tl::unexpected(now.error());
-	if (*now == setting.value)
+	const auto now = NW_TRY(read_setting(setting.interface, setting.name));
+	if (now == setting.value)
 		return {};
 	return fail(error == EPERM ? ErrorKind::forbidden : ErrorKind::unavailable,
 		    text("cannot set ", setting.name, " of ", setting.interface, " to ", setting.value, ": ",

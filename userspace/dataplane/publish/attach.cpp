@@ -70,8 +70,7 @@ Result<> remove_filter(const std::string &directory, const std::string &interfac
 		if (each->if_name == interface ||
 		    (access(pin_path(directory, tc_prefix, each->if_name).c_str(), F_OK) != 0 &&
 		     tc_program_id(each->if_index) == id))
-			if (auto detached = detach_tc_program(each->if_index); !detached)
-				return detached;
+			NW_TRY(detach_tc_program(each->if_index));
 	unlink(path.c_str());
 	return {};
 }
@@ -132,19 +131,17 @@ Result<Attached> attach_native(const std::string &directory, const Nic &nic, con
 					    "cannot replace the XDP program: " + bpf_error(errno));
 			return Attached::now;
 		}
-		if (auto removed = remove_link(path); !removed)
-			return tl::unexpected(removed.error());
+		NW_TRY(remove_link(path));
 	}
-	if (auto free = check_unoccupied(directory, nic); !free)
-		return tl::unexpected(free.error());
+	NW_TRY(check_unoccupied(directory, nic));
 	const Attached attached = remove_default_program(directory, nic);
 	LIBBPF_OPTS(bpf_link_create_opts, options, .flags = XDP_FLAGS_DRV_MODE);
 	const Fd link(bpf_link_create(program.get(), static_cast<int>(nic.index), BPF_XDP, &options));
 	if (!link)
 		return attach_failure(nic, errno);
-	return pin(link, path).and_then([&] { return remove_filter(directory, nic.name); }).map([&] {
-		return attached;
-	});
+	NW_TRY(pin(link, path));
+	NW_TRY(remove_filter(directory, nic.name));
+	return attached;
 }
 
 Result<Attached> attach_generic(const std::string &directory, const Nic &nic, const Fd &program)
@@ -152,10 +149,10 @@ Result<Attached> attach_generic(const std::string &directory, const Nic &nic, co
 	if (tc_program_id(nic.index) == info_of<bpf_prog_info>(program).id && is_tc_filter_first(nic.index))
 		return Attached::already;
 	// The pin comes first, so that `uninstall` finds every filter.
-	return pin(program, pin_path(directory, tc_prefix, nic.name))
-		.and_then([&] { return attach_tc_program(nic.index, program.get()); })
-		.and_then([&] { return remove_link(pin_path(directory, link_prefix, nic.name)); })
-		.map([&] { return remove_default_program(directory, nic); });
+	NW_TRY(pin(program, pin_path(directory, tc_prefix, nic.name)));
+	NW_TRY(attach_tc_program(nic.index, program.get()));
+	NW_TRY(remove_link(pin_path(directory, link_prefix, nic.name)));
+	return remove_default_program(directory, nic);
 }
 
 Result<> replace_program(const std::string &directory, const Nic &nic, const Fd &from, const Fd &to)

@@ -51,8 +51,7 @@ Result<> FlowSegments::open()
 			return fail(bpf_error_kind(errno),
 				    text("cannot open ", path, ", a part of the flow table: ",
 					 bpf_error(errno), "; `neuwerkd uninstall` drops the rest"));
-		if (auto added = add(segment.get()); !added)
-			return added;
+		NW_TRY(add(segment.get()));
 	}
 	return {};
 }
@@ -81,11 +80,9 @@ Result<> FlowSegments::double_table()
 		return fail(ErrorKind::resource_exhausted, text("that takes ", bytes >> 20, " MiB, and only ",
 								available >> 20, " are available"));
 	while (lines_.lines().size() < count) {
-		const auto added = create_flow_segment(directory_ + "/" + segment_name(lines_.next_segment()),
-						       sizes_.flow_lines)
-					   .and_then([&](const Fd &segment) { return add(segment.get()); });
-		if (!added)
-			return added;
+		const auto segment = NW_TRY(create_flow_segment(
+			directory_ + "/" + segment_name(lines_.next_segment()), sizes_.flow_lines));
+		NW_TRY(add(segment.get()));
 	}
 	log::info(text("the flow table grows to ", count, " lines"));
 	nw_publish(&config_.flow_bits_made, static_cast<__u8>(config_.flow_bits_made + 1));

@@ -35,11 +35,9 @@ public:
 		if (!reader_)
 			return fail(bpf_error_kind(errno),
 				    "cannot create the capture buffer: " + bpf_error(errno));
-		return Map::adopt(std::move(control), "capture_control", sizeof(nw_capture_control))
-			.and_then([&](Map mapped) {
-				control_ = std::move(mapped);
-				return ports_.start_capture(maps, {control_.fd(), ring_.get()});
-			});
+		control_ =
+			NW_TRY(Map::adopt(std::move(control), "capture_control", sizeof(nw_capture_control)));
+		return ports_.start_capture(maps, {control_.fd(), ring_.get()});
 	}
 	nw_capture_control &control() override
 	{
@@ -77,8 +75,7 @@ private:
 Result<std::unique_ptr<CaptureRing>> KernelTap::open_ring()
 {
 	auto ring = std::make_unique<KernelRing>(*ports_);
-	if (const auto opened = ring->open(maps_); !opened)
-		return tl::unexpected(opened.error());
+	NW_TRY(ring->open(maps_));
 	return ring;
 }
 

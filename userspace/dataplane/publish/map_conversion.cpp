@@ -64,8 +64,7 @@ Result<> convert_version_1(const std::string &directory)
 	if (neuwerk_bpf__load(object.get()) != 0)
 		return fail(bpf_error_kind(errno), "cannot create the maps: " + bpf_error(errno));
 	for (const bpf_map *each : grown)
-		if (auto extended = extend_pinned(directory, each, each == grown.back()); !extended)
-			return extended;
+		NW_TRY(extend_pinned(directory, each, each == grown.back()));
 	log::info(text("converted the maps in ", directory, " to ABI version ", NW_ABI_VERSION));
 	return {};
 }

@@ -12,8 +12,7 @@ namespace neuwerk::dataplane {
 Result<> fill_policy_bank(const PinnedMaps &maps, const policy::CompiledPolicy &policy,
 			  std::uint32_t generation)
 {
-	if (auto quiet = wait_for_readers(); !quiet)
-		return quiet;
+	NW_TRY(wait_for_readers());
 	const std::uint32_t bank = generation & 1;
 	const auto bank_of = [&](auto both) {
 		return both.subspan(bank * (both.size() / 2), both.size() / 2);

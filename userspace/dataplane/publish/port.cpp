@@ -179,11 +179,9 @@ void Port::stop_capture()
 
 Result<Attached> Port::attach_natively(bool is_multi_buffer)
 {
-	auto attached = attach_native(spec_.bpffs, *nic_, active_program());
-	if (!attached)
-		return tl::unexpected(attached.error());
+	auto attached = NW_TRY(attach_native(spec_.bpffs, *nic_, active_program()));
 	// Some drivers transmit frames from other ports only while they have a program.
-	const auto now = *attached == Attached::already || port().side == NW_SIDE_BOTH
+	const auto now = attached == Attached::already || port().side == NW_SIDE_BOTH
 				 ? std::nullopt
 				 : inspect_nic(port().interface);
 	if (const std::string obstacle = now ? transmit_obstacle(*now, is_multi_buffer) : "";
@@ -224,12 +222,8 @@ Result<bool> Port::apply(const PortPlan &plan, bool is_generic, PortPrograms &pr
 	const ProgramKind native = plan.is_multi_buffer ? ProgramKind::multi_buffer : ProgramKind::native;
 	const ProgramKind kind = is_generic ? ProgramKind::generic : native;
 	const bool was_serving = program_ && kind == kind_ && entry.ifindex == nic_->index;
-	const auto loaded =
-		set_redirect_target(programs.maps, index_, port().interface, nic_->index).and_then([&] {
-			return load(kind, programs);
-		});
-	if (!loaded)
-		return tl::unexpected(loaded.error());
+	NW_TRY(set_redirect_target(programs.maps, index_, port().interface, nic_->index));
+	NW_TRY(load(kind, programs));
 	const auto attached = is_generic ? attach_generic(spec_.bpffs, *nic_, active_program())
 					 : attach_natively(plan.is_multi_buffer);
 	if (!attached)

@@ -65,12 +65,11 @@ Result<> PortSet::open(const PinnedMaps &maps)
 {
 	for (Port &port : ports_)
 		port.recall_native_failure(maps);
-	return joined(apply(maps).errors).and_then([&] {
-		nw_config &config = *maps.config.as<nw_config>();
-		std::ranges::fill(std::span(config.port).subspan(ports_.size()), nw_port{});
-		std::ranges::fill(std::span(config.trunk_tag).subspan(ports_.size()), 0);
-		return detach_all_except(spec_.bpffs, spec_.ports);
-	});
+	NW_TRY(joined(apply(maps).errors));
+	nw_config &config = *maps.config.as<nw_config>();
+	std::ranges::fill(std::span(config.port).subspan(ports_.size()), nw_port{});
+	std::ranges::fill(std::span(config.trunk_tag).subspan(ports_.size()), 0);
+	return detach_all_except(spec_.bpffs, spec_.ports);
 }
 
 PortsState PortSet::reconcile(const PinnedMaps &maps)
@@ -103,8 +102,7 @@ Result<> PortSet::start_capture(const PinnedMaps &maps, const CaptureMaps &captu
 		if (ports_[i].kind() != kind)
 			return fail(ErrorKind::unavailable,
 				    "the data ports are changing their mode: try again");
-		if (auto started = ports_[i].start_capture(std::move(*program)); !started)
-			return started;
+		NW_TRY(ports_[i].start_capture(std::move(*program)));
 	}
 	is_capturing_ = std::ranges::none_of(ports_, &Port::evades_capture);
 	return {};

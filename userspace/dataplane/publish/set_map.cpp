@@ -49,13 +49,11 @@ Result<> SetMap::grow(std::uint32_t node_count)
 				      sizeof(nw_set_node), node_count, &options);
 	if (fd < 0)
 		return set_map_error("enlarge");
-	auto larger = Map::adopt(Fd(fd), "address_sets", sizeof(nw_set_node));
-	if (!larger)
-		return tl::unexpected(larger.error());
-	std::ranges::copy(nodes(), larger->as<nw_set_node>());
+	auto larger = NW_TRY(Map::adopt(Fd(fd), "address_sets", sizeof(nw_set_node)));
+	std::ranges::copy(nodes(), larger.as<nw_set_node>());
 	if (bpf_map_update_elem(maps_.address_sets.fd(), &array_key, &fd, BPF_ANY) != 0)
 		return set_map_error("write");
-	array_ = std::move(*larger);
+	array_ = std::move(larger);
 	return {};
 }
 

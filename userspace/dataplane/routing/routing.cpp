@@ -26,8 +26,7 @@ Result<> Router::refresh()
 Result<ForwardedRoute> Router::route(Packet packet)
 {
 	const std::scoped_lock lock(mutex_);
-	if (const Result<> refreshed = refresh(); !refreshed)
-		return tl::unexpected(refreshed.error());
+	NW_TRY(refresh());
 	if (packet.ifindex == 0 && rules_->has_selective_rules())
 		packet.ifindex = look_up(*questions_, packet.source, 0).hop.ifindex;
 	Lookup last;

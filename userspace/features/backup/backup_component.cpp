@@ -80,10 +80,8 @@ Result<RootKeyCopies> BackupComponent::root_key_copies(const cluster::RootKey &r
 {
 	RootKeyCopies copies;
 	if (cluster_.membership()) {
-		const auto records = cluster_.store().list(cluster::key::token_root_keys);
-		if (!records)
-			return tl::unexpected(records.error());
-		for (const state::Record &record : *records)
+		const auto records = NW_TRY(cluster_.store().list(cluster::key::token_root_keys));
+		for (const state::Record &record : records)
 			copies[record.key.substr(cluster::key::token_root_keys.size())] = record.value;
 	} else {
 		const auto tokens =
@@ -113,12 +111,8 @@ Result<Download> BackupComponent::take(bool is_local)
 			return fail(current.error().kind,
 				    text(current.error().what, ": `neuwerkctl cluster backup --local` backs "
 							       "up this node's copy of the records"));
-	const auto root = cluster::RootKey::of(cluster_.sealing().secret);
-	if (!root)
-		return tl::unexpected(root.error());
-	const auto copies = root_key_copies(*root);
-	if (!copies)
-		return tl::unexpected(copies.error());
+	const auto root = NW_TRY(cluster::RootKey::of(cluster_.sealing().secret));
+	const auto copies = NW_TRY(root_key_copies(root));
 	const std::int64_t now_ms = unix_ms();
 	BackupMetadata facts{.created = format_time(now_ms),
 			     .version = context_.version,
@@ -128,7 +122,7 @@ Result<Download> BackupComponent::take(bool is_local)
 		facts.cluster_id = cluster_.membership()->identity().cluster_id;
 		facts.epoch = cluster_.membership()->identity().epoch;
 	}
-	return backups_.take(cluster_.store(), std::move(facts), *root, *copies, now_ms);
+	return backups_.take(cluster_.store(), std::move(facts), root, copies, now_ms);
 }
 
 } // namespace neuwerk::daemon

@@ -35,8 +35,7 @@ Result<> check_balancer(const Config &config)
 {
 	const Facts ports = facts_of(config.dataplane).value_or(Facts());
 	for (const Address &address : config.of<BalancerAddresses>().all)
-		if (auto checked = check_balancer_address(address, ports); !checked)
-			return checked;
+		NW_TRY(check_balancer_address(address, ports));
 	return {};
 }
 

@@ -16,18 +16,15 @@ constexpr std::uint32_t drain_limit_s = 3600;
 
 Result<Address> parse_balancer_address(const Config &config, const std::string &written)
 {
-	auto address = parse_address(written);
-	if (!address)
-		return address;
-	const bool is_group =
-		address->is_ipv4() ? address->to_ipv4() >> 28 >= 0xe : address->bytes()[0] == 0xff;
-	if (is_group || address->is_unspecified() || address->is_loopback() || address->is_link_local())
+	auto address = NW_TRY(parse_address(written));
+	const bool is_group = address.is_ipv4() ? address.to_ipv4() >> 28 >= 0xe : address.bytes()[0] == 0xff;
+	if (is_group || address.is_unspecified() || address.is_loopback() || address.is_link_local())
 		return refuse(text('\'', written, "' is not a routable unicast address"));
-	if (!address->is_ipv4() && !config.dataplane.ipv6)
+	if (!address.is_ipv4() && !config.dataplane.ipv6)
 		return refuse("an IPv6 address needs dataplane.ipv6: true");
-	if (std::ranges::count(config.of<BalancerAddresses>().all, *address) != 0)
+	if (std::ranges::count(config.of<BalancerAddresses>().all, address) != 0)
 		return refuse(text('\'', written, "' is listed twice"));
-	if (std::ranges::count(configured_external_addresses(config.dataplane), *address) != 0)
+	if (std::ranges::count(configured_external_addresses(config.dataplane), address) != 0)
 		return refuse(text('\'', written, "' is a NAT address, which only one node can use"));
 	return address;
 }

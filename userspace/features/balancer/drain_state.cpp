@@ -19,7 +19,8 @@ Result<> DrainState::store(bool is_drained)
 {
 	if (is_drained)
 		return write_whole(files_, path_, "");
-	return files_.remove(path_).and_then([this] { return files_.sync_directory(directory_of(path_)); });
+	NW_TRY(files_.remove(path_));
+	return files_.sync_directory(directory_of(path_));
 }
 
 Result<> DrainState::set_by_operator(bool is_drained)

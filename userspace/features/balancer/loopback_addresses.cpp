@@ -38,10 +38,8 @@ Result<> add_to_loopback(const Address &address)
 Result<> ensure_on_loopback(const Address &address, HostBefore &before)
 {
 	const auto present =
-		netlink::list_addresses(loopback_ifindex, address.is_ipv4() ? AF_INET : AF_INET6);
-	if (!present)
-		return tl::unexpected(present.error());
-	if (std::ranges::count(*present, address, &netlink::InterfaceAddress::address) != 0)
+		NW_TRY(netlink::list_addresses(loopback_ifindex, address.is_ipv4() ? AF_INET : AF_INET6));
+	if (std::ranges::count(present, address, &netlink::InterfaceAddress::address) != 0)
 		return {};
 	log::info(text("adding the balancer's address ", format_address(address), " to lo"));
 	before.remember(text(added_key_prefix, format_address(address)), "created");
@@ -61,9 +59,8 @@ std::vector<Address> added_addresses(const HostBefore &before)
 Result<> remove_from_loopback(const Address &address, HostBefore &before)
 {
 	log::info(text("removing the balancer's address ", format_address(address), " from lo"));
-	return remove_host_address(loopback_ifindex, address).and_then([&] {
-		return before.forget(text(added_key_prefix, format_address(address)));
-	});
+	NW_TRY(remove_host_address(loopback_ifindex, address));
+	return before.forget(text(added_key_prefix, format_address(address)));
 }
 
 } // namespace

@@ -22,17 +22,14 @@ bool has_ended(const v1::Flow &flow, std::uint32_t idle_s)
 Result<std::uint64_t> count_open_flows(PollerLink &poller, std::uint64_t proxy_open_count,
 				       std::uint32_t idle_s)
 {
-	if (const auto status = poller.status(); !status) // Unlike the list, this call has a timeout.
-		return tl::unexpected(status.error());
+	NW_TRY(poller.status()); // Unlike the list, this call has a timeout.
 	std::uint64_t count = 0;
 	bool lists_proxied = false;
-	const auto listed = poller.list_flows({}, [&](const v1::Flow &flow) {
+	NW_TRY(poller.list_flows({}, [&](const v1::Flow &flow) {
 		lists_proxied = lists_proxied || flow.state() == dataplane::proxied_state;
 		count += has_ended(flow, idle_s) ? 0 : 1;
 		return count < open_flow_limit_count;
-	});
-	if (!listed)
-		return tl::unexpected(listed.error());
+	}));
 	return std::min(count + (lists_proxied ? 0 : proxy_open_count), open_flow_limit_count);
 }
 

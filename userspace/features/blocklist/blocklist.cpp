@@ -158,20 +158,18 @@ std::vector<Exemption> Blocklist::exemptions() const
 Result<> Blocklist::check_block(const EventRequest &request, EmittedEvent &event) const
 {
 	Restriction &block = event.restriction;
-	const auto network = normalise_subject(block);
-	if (!network)
-		return tl::unexpected(network.error());
+	const auto network = NW_TRY(normalise_subject(block));
 	const auto blocks = active_blocks();
 	const auto before = std::ranges::find(blocks, block.subject, &Restriction::subject);
 	if (block.until_ms - block.since_ms > retention_ms)
 		return fail(ErrorKind::invalid_argument,
 			    "ttl: a block needs a ttl of at most 24h: use the policy for longer blocks");
-	if (network->length < widest_block_bits(*network))
+	if (network.length < widest_block_bits(network))
 		return fail(ErrorKind::invalid_argument,
-			    text("subject: ", block.subject, " is wider than /", widest_block_bits(*network),
+			    text("subject: ", block.subject, " is wider than /", widest_block_bits(network),
 				 ": that belongs in the policy"));
-	if (!network->address.is_ipv4() && network->address.is_link_local() &&
-	    network->length != network->address.bit_count())
+	if (!network.address.is_ipv4() && network.address.is_link_local() &&
+	    network.length != network.address.bit_count())
 		return fail(ErrorKind::invalid_argument,
 			    text("subject: ", block.subject,
 				 " is link-local, so it covers hosts on every link: block single addresses"));
@@ -179,18 +177,18 @@ Result<> Blocklist::check_block(const EventRequest &request, EmittedEvent &event
 		return fail(
 			ErrorKind::conflict,
 			text(blocks.size(), " blocks are active: remove some, or put them into the policy"));
-	if (const auto caller = parse_address(request.peer); caller && network->contains(*caller))
+	if (const auto caller = parse_address(request.peer); caller && network.contains(*caller))
 		return fail(ErrorKind::conflict,
 			    text(block.subject, " is not blocked: this request comes from ", request.peer));
 	const std::vector<Exemption> exempt = exemptions();
 	for (const Exemption &exemption : exempt) {
-		if (covers(exemption.network, *network))
+		if (covers(exemption.network, network))
 			return fail(ErrorKind::conflict,
 				    text(block.subject, " is never blocked: ",
 					 format_network(exemption.network), " is ", exemption.why));
 		if (const std::string line =
 			    text(format_network(exemption.network), " stays open: it is ", exemption.why);
-		    covers(*network, exemption.network) && std::ranges::count(event.warnings, line) == 0)
+		    covers(network, exemption.network) && std::ranges::count(event.warnings, line) == 0)
 			event.warnings.push_back(line);
 	}
 	if (before != blocks.end() && is_blank(block.reason))
@@ -198,11 +196,11 @@ Result<> Blocklist::check_block(const EventRequest &request, EmittedEvent &event
 	if (before != blocks.end() && before->until_ms > block.until_ms)
 		event.warnings.push_back(text("this shortens the block by ", before->by,
 					      ", which lasted until ", format_time(before->until_ms)));
-	if (!network->address.is_ipv4())
+	if (!network.address.is_ipv4())
 		warn_of_older_members(request, event);
-	if (network->length != network->address.bit_count())
+	if (network.length != network.address.bit_count())
 		return {};
-	return check_host(network->address, request, event);
+	return check_host(network.address, request, event);
 }
 
 Result<> Blocklist::check_host(const Address &address, const EventRequest &request, EmittedEvent &event) const
@@ -319,17 +317,15 @@ void Blocklist::on_change(Listener listener)
 
 Result<> Blocklist::check_unblock(const EventRequest &, EmittedEvent &event) const
 {
-	const auto network = normalise_subject(event.restriction);
-	if (!network)
-		return tl::unexpected(network.error());
+	const auto network = NW_TRY(normalise_subject(event.restriction));
 	const std::string &subject = event.restriction.subject;
 	const auto blocks = active_blocks();
 	for (const Restriction &other : blocks)
-		if (other.subject != subject && covers(parse_network(other.subject).value(), *network))
+		if (other.subject != subject && covers(parse_network(other.subject).value(), network))
 			event.warnings.push_back(
 				text("it lies in the block of ", other.subject, ", and stays blocked"));
-	if (const auto other = block_of_host(network->address);
-	    other && network->length == network->address.bit_count())
+	if (const auto other = block_of_host(network.address);
+	    other && network.length == network.address.bit_count())
 		event.warnings.push_back(text("it has the same MAC address as ", other->subject,
 					      ", and stays blocked until you unblock that"));
 	if (std::ranges::count(blocks, subject, &Restriction::subject) == 0)

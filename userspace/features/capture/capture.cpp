@@ -99,20 +99,17 @@ Result<api::Response> Capture::start_capture(const api::Call &call)
 {
 	if (!context_.enforcer.tap())
 		return fail(ErrorKind::conflict, "cannot capture: this node has no data ports");
-	const auto request = capture::read_request(call, context_.config.dataplane.ports);
-	if (!request)
-		return tl::unexpected(request.error());
+	const auto request = NW_TRY(capture::read_request(call, context_.config.dataplane.ports));
 	const std::scoped_lock starting(start_mutex_);
-	auto session = release_previous().and_then([&] { return open_session(*request); });
-	if (!session)
-		return tl::unexpected(session.error());
+	NW_TRY(release_previous());
+	auto session = NW_TRY(open_session(request));
 	const std::scoped_lock lock(mutex_);
-	session_ = std::move(*session);
+	session_ = std::move(session);
 	id_ = crypto::random_uuid();
 	owner_ = call.subject.sub;
 	thread_ = std::jthread([this](const std::stop_token &stop) { run(stop); });
 	log::info(text("capture: started by ", owner_, ": ", call.request.query));
-	return json_response({{"id", id_}, {"duration", request->duration_s}, {"size", request->file_bytes}});
+	return json_response({{"id", id_}, {"duration", request.duration_s}, {"size", request.file_bytes}});
 }
 
 Result<> Capture::release_previous()
@@ -133,17 +130,13 @@ Result<std::unique_ptr<capture::Session>> Capture::open_session(const capture::R
 	using dataplane::PollerRing;
 	capture::RuleNames names(context_.enforcer, policy_.generations(), context_.config.dataplane.ports);
 	for (const std::string &rule : request.rules)
-		if (const auto known = names.check(rule); !known)
-			return tl::unexpected(known.error());
+		NW_TRY(names.check(rule));
 	names.prepare();
 	capture::Session::Rings rings;
 	const auto keep = [&](auto ring) { rings.push_back(std::move(ring)); };
-	const auto opened =
-		PollerRing::open(context_.config.paths.run, PollerRing::Role::reader).map(keep).and_then([&] {
-			return context_.enforcer.tap()->open_ring().map(keep);
-		});
-	if (!opened)
-		return tl::unexpected(opened.error());
+	NW_TRY(PollerRing::open(context_.config.paths.run, PollerRing::Role::reader).map(keep).and_then([&] {
+		return context_.enforcer.tap()->open_ring().map(keep);
+	}));
 	const capture::Recorder::Origin origin{context_.version, own_node_name(context_.config), now_ns(),
 					       nanoseconds_of(std::chrono::system_clock::now())};
 	return std::make_unique<capture::Session>(request, origin, std::move(rings), std::move(names));
@@ -184,13 +177,12 @@ Result<api::Response> Capture::read_capture(const api::Call &call)
 		return fail(ErrorKind::invalid_argument, "invalid offset value: " + offset.error().what);
 	const auto deadline = std::chrono::steady_clock::now() + poll_timeout;
 	for (std::unique_lock lock(mutex_);;) {
-		auto chunk = check_id(call).and_then([&] { return session_->read(*offset, now_ns()); });
-		if (!chunk)
-			return tl::unexpected(chunk.error());
-		if (chunk->empty() && session_->recorder().has_ended())
+		NW_TRY(check_id(call));
+		auto chunk = NW_TRY(session_->read(*offset, now_ns()));
+		if (chunk.empty() && session_->recorder().has_ended())
 			return summary_response(session_->recorder().summary());
-		if (!chunk->empty() || advanced_.wait_until(lock, deadline) == std::cv_status::timeout)
-			return api::Response{.body = std::move(*chunk),
+		if (!chunk.empty() || advanced_.wait_until(lock, deadline) == std::cv_status::timeout)
+			return api::Response{.body = std::move(chunk),
 					     .content_type = pcapng_type,
 					     .headers = {{"cache-control", "no-store"}}};
 	}

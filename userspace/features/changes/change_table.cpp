@@ -81,10 +81,9 @@ Result<> ChangeTable::insert(Kind kind, history::Position position, const std::s
 	if (Result<> done = write(); done || done.error().kind != ErrorKind::corrupt)
 		return done;
 	database_.reset();
-	return storage::set_aside(path_, position.time_ms).and_then([&](const std::string &kept) {
-		log::warning("the list of changes is damaged, and starts again; the old file is " + kept);
-		return write();
-	});
+	const auto kept = NW_TRY(storage::set_aside(path_, position.time_ms));
+	log::warning("the list of changes is damaged, and starts again; the old file is " + kept);
+	return write();
 }
 
 Result<boost::json::array> ChangeTable::list(const history::Filter &filter, std::optional<Kind> kind,

@@ -97,10 +97,8 @@ Result<Instances> list_by_id(aws::Client &client, const std::set<std::string> &i
 		Filter filter{"instance-id", {}};
 		while (next != ids.end() && filter.values.size() < filter_value_limit_count)
 			filter.values.push_back(*next++);
-		auto part = describe_instances(client, {filter});
-		if (!part)
-			return part;
-		found.merge(*part);
+		auto part = NW_TRY(describe_instances(client, {filter}));
+		found.merge(part);
 	}
 	return found;
 }

@@ -33,17 +33,13 @@ Result<Sweep> sweep(aws::Client &client, const NodeRegistry &registry)
 	for (const Node &node : *before)
 		if (node.is_down && is_instance_id(node.instance_id))
 			ids.insert(node.instance_id);
-	const auto instances = list_by_id(client, ids);
-	if (!instances)
-		return tl::unexpected(instances.error());
-	const auto after = ids.empty() ? before : registry.list();
-	if (!after)
-		return tl::unexpected(after.error());
+	const auto instances = NW_TRY(list_by_id(client, ids));
+	const auto after = NW_TRY(ids.empty() ? before : registry.list());
 	Sweep done;
-	for (const Node &node : *after) {
+	for (const Node &node : after) {
 		if (!node.is_down || std::ranges::find(*before, node) == before->end())
 			continue;
-		std::string reason = reason_to_keep(node, *instances);
+		std::string reason = reason_to_keep(node, instances);
 		if (reason.empty() && done.forgotten.size() < Sweep::forget_limit_count) {
 			if (const auto forgotten = registry.forget(node))
 				done.forgotten.push_back(node);

@@ -59,11 +59,11 @@ Result<GrantFilter> name_filter(const api::Call &call)
 	const auto parse_limit = [](const std::string &written) {
 		return parse_number(written, grant_limit_max);
 	};
-	return read("name", filter.name, hosts::parse_name)
-		.and_then([&] { return read("ip", filter.address, parse_address); })
-		.and_then([&] { return read("client", filter.client, parse_address); })
-		.and_then([&] { return read("limit", filter.limit, parse_limit); })
-		.map([&] { return filter; });
+	NW_TRY(read("name", filter.name, hosts::parse_name));
+	NW_TRY(read("ip", filter.address, parse_address));
+	NW_TRY(read("client", filter.client, parse_address));
+	NW_TRY(read("limit", filter.limit, parse_limit));
+	return filter;
 }
 
 json::object list_json(const GrantList &list)
@@ -109,23 +109,21 @@ Result<std::string> explain_name(const NameLookup &lookup, AddressSets &sets, co
 			    text(filter.client ? "name" : "client", ": missing"));
 	const std::string &name = filter.name;
 	const Address &client = *filter.client;
-	const auto result = lookup.probe({name, client.is_ipv4()}, client);
-	if (!result)
-		return tl::unexpected(result.error());
-	const auto &policy = result->policy;
+	const auto result = NW_TRY(lookup.probe({name, client.is_ipv4()}, client));
+	const auto &policy = result.policy;
 	const names::NameRules &rules = policy->rules;
-	const names::NameVerdict &verdict = result->verdict;
+	const names::NameVerdict &verdict = result.verdict;
 	json::object answer = list_json(lookup.grants({name, {}, client, explained_limit_count}));
 	answer["hostname"] = name;
-	answer["allowed"] = result->is_allowed();
-	answer["audited"] = result->is_allowed() && (verdict.denies || rules.audit(client, name));
-	answer["why"] = result->explanation();
-	answer["response"] = result->response;
+	answer["allowed"] = result.is_allowed();
+	answer["audited"] = result.is_allowed() && (verdict.denies || rules.audit(client, name));
+	answer["why"] = result.explanation();
+	answer["response"] = result.response;
 	for (json::array &addresses = answer["addresses"].emplace_array();
-	     const Address &address : result->addresses)
+	     const Address &address : result.addresses)
 		addresses.emplace_back(format_address(address));
 	for (json::array &aliases = answer["aliases"].emplace_array();
-	     const names::Alias &alias : result->aliases)
+	     const names::Alias &alias : result.aliases)
 		aliases.emplace_back(alias.target);
 	answer["source_group"] = rules.group_name(verdict.group);
 	answer["rule"] = rules.rule_name(verdict.group, verdict.rule);

@@ -62,9 +62,7 @@ void Expiry::supervise()
 Result<pid_t> Expiry::launch(const policy::Resolved &resolved) const
 {
 	const PolicyCompiler &compiler = policy_.controller().compiler();
-	auto bindings = compiler.sets.bind(resolved.written);
-	if (!bindings)
-		return tl::unexpected(bindings.error());
+	auto bindings = NW_TRY(compiler.sets.bind(resolved.written));
 	const auto &dns = context_.config.of<DnsConfig>();
 	ExpiryJob job{.bpffs = context_.config.paths.bpffs,
 		      .run_directory = context_.config.paths.run,
@@ -76,8 +74,8 @@ Result<pid_t> Expiry::launch(const policy::Resolved &resolved) const
 		      .document = policy::to_json(resolved.written),
 		      .is_audited = resolved.written.default_mode == model::Mode::audit,
 		      .surroundings = compiler.context(),
-		      .feeds = {bindings->feeds.begin(), bindings->feeds.end()},
-		      .members = std::move(bindings->members),
+		      .feeds = {bindings.feeds.begin(), bindings.feeds.end()},
+		      .members = std::move(bindings.members),
 		      .has_grants = !context_.config.dns_upstreams.empty(),
 		      .grant_lag_s = dns.idle_s / 4 + dns.sweep_period_s};
 	for (const auto &[name, feed] : job.feeds)

@@ -43,17 +43,15 @@ ino_t inode_of(const std::string &path)
 
 Result<policy::CompiledPolicy> compile_job(ExpiryJob &job, const nw_config &config, sets::SetTables tables)
 {
-	auto written = policy::parse(job.document, policy::Syntax::json);
-	if (!written)
-		return tl::unexpected(written.error());
-	written->default_mode = job.is_audited ? model::Mode::audit : model::Mode::enforce;
+	auto written = NW_TRY(policy::parse(job.document, policy::Syntax::json));
+	written.default_mode = job.is_audited ? model::Mode::audit : model::Mode::enforce;
 	policy::SetBindings bindings{
 		job_time_s(job), tables, {job.feeds.begin(), job.feeds.end()}, job.members};
 	for (auto &[name, feed] : bindings.feeds)
 		feed.networks = [&](sets::SetId part, std::size_t) {
 			return job.source_networks[text(part)];
 		};
-	return policy::compile(*written, job.surroundings,
+	return policy::compile(written, job.surroundings,
 			       {config.policy_node_limit, config.policy_decision_limit}, bindings);
 }
 
@@ -113,26 +111,19 @@ Result<> activate_with_grants(const ExpiryJob &job, const dataplane::PinnedMaps 
 
 Result<> activate_job(ExpiryJob &job, Instant stopped_at)
 {
-	const auto maps = dataplane::PinnedMaps::open(job.bpffs, dataplane::MapUser::neuwerkd);
-	if (!maps)
-		return tl::unexpected(maps.error());
+	const auto maps = NW_TRY(dataplane::PinnedMaps::open(job.bpffs, dataplane::MapUser::neuwerkd));
 	const sets::SetFile set_file = sets::SetFile::open_for_reading(job.run_directory);
-	const auto compiled = compile_job(job, *maps->config.as<nw_config>(), set_file.tables());
-	if (!compiled)
-		return tl::unexpected(compiled.error());
-	if (auto activated = dataplane::fill_policy_bank(*maps, *compiled, job.generation + 1).and_then([&] {
-		    return activate_with_grants(job, *maps, *compiled, saved_grants(job, stopped_at));
-	    });
-	    !activated)
-		return activated;
+	const auto compiled = NW_TRY(compile_job(job, *maps.config.as<nw_config>(), set_file.tables()));
+	NW_TRY(dataplane::fill_policy_bank(maps, compiled, job.generation + 1));
+	NW_TRY(activate_with_grants(job, maps, compiled, saved_grants(job, stopped_at)));
 	SystemFiles files;
 	PolicyFileCache cache(files, job.state_directory);
 	if (!cache.may_be_older_than(job.generation)) // The next start may still enforce the cached policy.
 		(void)cache.mark(job.generation + 1,
 				 cache.take_mark(job.generation).value_or(PolicyOrigin()));
 	job.generation++;
-	job.from_s = compiled->resolved()->from_s;
-	job.until_s = compiled->resolved()->until_s;
+	job.from_s = compiled.resolved()->from_s;
+	job.until_s = compiled.resolved()->until_s;
 	log::info(text("a rule or set entry has expired; generation ", job.generation, " is active"));
 	return {};
 }
@@ -141,12 +132,11 @@ Result<> follow_job(ExpiryJob job)
 {
 	const std::string path = job.bpffs + "/policy_active";
 	const ino_t inode = inode_of(path);
-	const auto active = dataplane::Map::open(path, sizeof(nw_policy_active), dataplane::Access::read);
-	if (!active)
-		return tl::unexpected(active.error());
+	const auto active =
+		NW_TRY(dataplane::Map::open(path, sizeof(nw_policy_active), dataplane::Access::read));
 	const auto is_current = [&] {
 		return inode_of(path) == inode &&
-		       nw_load(&active->as<nw_policy_active>()->generation) == job.generation;
+		       nw_load(&active.as<nw_policy_active>()->generation) == job.generation;
 	};
 	Instant stopped_at = SystemClock().now(), retry_at{};
 	for (; job.until_s != model::never_s && is_current();

@@ -214,38 +214,34 @@ Result<std::string> explain_by_name(NodeMonitor &node, const NameLookup *dns, mo
 				    const std::string &name, const model::HttpCall *call,
 				    const NamedSets *sets)
 {
-	const auto probe = dns ? dns->probe({name, packet.source.is_ipv4()}, packet.source)
-			       : fail(ErrorKind::unavailable, "no policy is active yet");
-	if (!probe)
-		return tl::unexpected(probe.error());
-	const names::NameRules &rules = probe->policy->rules;
-	const bool is_resolved = !probe->addresses.empty();
+	const auto probe = NW_TRY(dns ? dns->probe({name, packet.source.is_ipv4()}, packet.source)
+				      : fail(ErrorKind::unavailable, "no policy is active yet"));
+	const names::NameRules &rules = probe.policy->rules;
+	const bool is_resolved = !probe.addresses.empty();
 	if (is_resolved)
-		packet.destination = probe->addresses.front();
+		packet.destination = probe.addresses.front();
 	std::vector<std::string_view> targets;
-	for (const names::Alias &alias : probe->aliases)
+	for (const names::Alias &alias : probe.aliases)
 		targets.push_back(alias.target);
 	names::Prediction prediction{};
 	const auto decide = [&](const policy::CompiledPolicy &tables) {
 		prediction = names::predict(tables, rules, {packet, name, call, targets});
 		return prediction.decision;
 	};
-	const NodeMonitor::Assumption assumed{probe->policy->generation, decide};
-	auto named = node.explain(packet, &assumed);
-	if (!named)
-		return tl::unexpected(named.error());
-	const names::NameVerdict &verdict = probe->verdict;
+	const NodeMonitor::Assumption assumed{probe.policy->generation, decide};
+	auto named = NW_TRY(node.explain(packet, &assumed));
+	const names::NameVerdict &verdict = probe.verdict;
 	// The proxy's own verdict also covers aliases, and XDP's verdict also covers blocked addresses.
-	const auto denial = names::query_denial(verdict, model::allows(named->explanation.verdict));
+	const auto denial = names::query_denial(verdict, model::allows(named.explanation.verdict));
 	if (denial) {
-		named->explanation.verdict = static_cast<nw_verdict>(denial->verdict);
-		named->rejects = false; // The DNS proxy refuses the name, so no packet is sent.
-		named->group = rules.group_name(verdict.group);
-		named->rule = rules.rule_name(verdict.group, verdict.rule);
+		named.explanation.verdict = static_cast<nw_verdict>(denial->verdict);
+		named.rejects = false; // The DNS proxy refuses the name, so no packet is sent.
+		named.group = rules.group_name(verdict.group);
+		named.rule = rules.rule_name(verdict.group, verdict.rule);
 	}
 	if (!is_resolved)
-		named->way = {};
-	boost::json::object answer = answer_of(*named);
+		named.way = {};
+	boost::json::object answer = answer_of(named);
 	if (!is_resolved && answer["allowed"] == true) {
 		answer["allowed"] = false;
 		answer["why"] = dns->is_on() ? "the client gets no address for this name"
@@ -254,14 +250,14 @@ Result<std::string> explain_by_name(NodeMonitor &node, const NameLookup *dns, mo
 	if (!call && !names::is_web_traffic(packet) && names::has_any_resolver(rules, packet.source))
 		explain_without_query(node, packet, is_resolved, answer);
 	add_inspection(answer, prediction);
-	add_sets(answer, sets, *named, packet, name);
-	answer["dns"] = {{"response", probe->response},
-			 {"why", probe->explanation()},
+	add_sets(answer, sets, named, packet, name);
+	answer["dns"] = {{"response", probe.response},
+			 {"why", probe.explanation()},
 			 {"address", is_resolved ? format_address(packet.destination) : ""}};
 	if (const std::string hint = names::private_address_hint(rules, packet, name);
 	    !hint.empty() && !prediction.is_allowed_without_audit())
 		answer["hint"] = hint;
-	if (denial && verdict.rule == NW_NO_RULE && !named->way.stop)
+	if (denial && verdict.rule == NW_NO_RULE && !named.way.stop)
 		explain_unresolved(rules, verdict, answer);
 	return boost::json::serialize(answer);
 }
@@ -359,21 +355,17 @@ Result<std::string> explain_packet(NodeMonitor &node, const NameLookup *dns, con
 {
 	boost::system::error_code failure;
 	boost::json::value written = boost::json::parse(body, failure);
-	const auto call = written.is_object() ? take_call(written.get_object()) : std::nullopt;
-	if (!call)
-		return tl::unexpected(call.error());
+	const auto call = NW_TRY(written.is_object() ? take_call(written.get_object()) : std::nullopt);
 	v1::ExplainRequest request;
-	if (!v1::from_json(*call ? boost::json::serialize(written) : body, request))
+	if (!v1::from_json(call ? boost::json::serialize(written) : body, request))
 		return fail(ErrorKind::invalid_argument,
 			    "invalid json: expected the source, destination, protocol and ports of a packet");
-	const auto packet = packet_of(request);
-	if (!packet)
-		return tl::unexpected(packet.error());
-	const model::HttpCall *sent = *call ? &**call : nullptr;
+	const auto packet = NW_TRY(packet_of(request));
+	const model::HttpCall *sent = call ? &*call : nullptr;
 	if (!hosts::looks_like_name(request.destination()))
-		return explain_by_address(node, dns, *packet, sent, sets);
+		return explain_by_address(node, dns, packet, sent, sets);
 	const auto name = hosts::parse_name(request.destination());
-	return name ? explain_by_name(node, dns, *packet, *name, sent, sets)
+	return name ? explain_by_name(node, dns, packet, *name, sent, sets)
 		    : fail(ErrorKind::invalid_argument, "destination: " + name.error().what);
 }
 

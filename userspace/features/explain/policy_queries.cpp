@@ -24,9 +24,7 @@ Result<std::string> NodePolicyQueries::diff_policies(const std::string &from, co
 	const auto now = node_.compile(to);
 	if (!now)
 		return fail(now.error().kind, "to: " + now.error().what, ErrorCause::invalid_to_policy);
-	const auto nothing = node_.compile(first_document);
-	if (!nothing)
-		return tl::unexpected(nothing.error());
+	const auto nothing = NW_TRY(node_.compile(first_document));
 	const names::NameRules old_names(then->policy, then->compiled), new_names(now->policy, now->compiled);
 	const auto walk = [&](const policy::CompiledPolicy &compiled, const model::Packet &packet,
 			      const std::string &server_name) {
@@ -56,7 +54,7 @@ Result<std::string> NodePolicyQueries::diff_policies(const std::string &from, co
 			if (hostname.empty())
 				hostname = dns_->name_of(packet.destination);
 	return difference_report({then->policy, then->compiled, old_names},
-				 {now->policy, now->compiled, new_names}, nothing->compiled, flows,
+				 {now->policy, now->compiled, new_names}, nothing.compiled, flows,
 				 sets_ ? sets_->lists(sets::ListKind::feed) : sets::Lists());
 }
 

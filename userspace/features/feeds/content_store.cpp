@@ -58,27 +58,22 @@ Result<MaybeHead> ContentStore::head(bool is_held) const
 
 Result<sets::Parts> ContentStore::sample_held(std::size_t entry_count) const
 {
-	const auto held = head(true);
-	if (!held)
-		return tl::unexpected(held.error());
+	const auto held = NW_TRY(head(true));
 	sets::Parts parts;
 	for (std::size_t bucket = 0, count = 0; bucket < sets::bucket_count && count < entry_count;
 	     bucket++) {
-		auto part = read_part(bucket, name_in(*held, bucket));
-		if (!part)
-			return tl::unexpected(part.error());
-		count += part->lines().size();
-		parts.at(bucket) = std::move(*part);
+		auto part = NW_TRY(read_part(bucket, name_in(held, bucket)));
+		count += part.lines().size();
+		parts.at(bucket) = std::move(part);
 	}
 	return parts;
 }
 
 Result<sets::Part> ContentStore::read_part(std::size_t bucket, std::string_view name) const
 {
-	auto record = name.empty() ? std::optional<state::Record>() : store_.get(part_key(bucket, name[0]));
-	if (!record)
-		return tl::unexpected(record.error());
-	sets::Part part(*record ? std::move((*record)->value) : "");
+	auto record =
+		NW_TRY(name.empty() ? std::optional<state::Record>() : store_.get(part_key(bucket, name[0])));
+	sets::Part part(record ? std::move(record->value) : "");
 	if (short_digest(part) != digest_in(name))
 		return fail(ErrorKind::corrupt,
 			    text("part ", bucket, " of its stored entries is missing or damaged"));
@@ -98,10 +93,7 @@ Result<sets::SharedList> ContentStore::load(const sets::SharedList &known) const
 		sets::Part &part = parts.at(bucket);
 		if (short_digest(part) == digest_in(name))
 			continue;
-		auto read = read_part(bucket, name);
-		if (!read)
-			return tl::unexpected(read.error());
-		part = std::move(*read);
+		part = NW_TRY(read_part(bucket, name));
 	}
 	(*stored)->stored_parts.clear(); // Only the store needs them.
 	parts[sets::head_index] = sets::Part((*stored)->json());
@@ -126,9 +118,7 @@ Result<Operations> ContentStore::stage(const sets::Parts &parts, sets::FeedHead 
 			continue;
 		}
 		if (pending_bytes + part.text().size() > transaction_bytes) {
-			if (const auto written = store_.write({std::exchange(pending, {guard}), "neuwerkd"});
-			    !written)
-				return tl::unexpected(written.error());
+			NW_TRY(store_.write({std::exchange(pending, {guard}), "neuwerkd"}));
 			pending_bytes = 0;
 		}
 		const char slot = *std::ranges::find_if(slots, [&](char each) {
@@ -145,18 +135,16 @@ Result<Operations> ContentStore::keep(const MaybeHead &enforced, const MaybeHead
 {
 	Operations operations;
 	for (const bool is_held : {false, true}) {
-		const auto old = head(is_held);
-		if (!old)
-			return tl::unexpected(old.error());
+		const auto old = NW_TRY(head(is_held));
 		for (std::size_t bucket = 0; bucket < sets::bucket_count; bucket++)
-			if (const std::string_view name = name_in(*old, bucket);
+			if (const std::string_view name = name_in(old, bucket);
 			    !name.empty() && !name_in(enforced, bucket).starts_with(name[0]) &&
 			    !name_in(held, bucket).starts_with(name[0]))
 				operations.push_back(state::erase(part_key(bucket, name[0])));
 		const MaybeHead &next = is_held ? held : enforced;
-		if (next && (!*old || (*old)->json() != next->json()))
+		if (next && (!old || old->json() != next->json()))
 			operations.push_back(state::put(head_key(is_held), next->json()));
-		else if (!next && *old)
+		else if (!next && old)
 			operations.push_back(state::erase(head_key(is_held)));
 	}
 	return operations;

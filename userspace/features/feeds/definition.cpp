@@ -76,12 +76,9 @@ Result<Definition> Definition::of_request(std::string name, std::string_view jso
 	feed.url = trimmed(feed.url);
 	if (feed.severity == "none")
 		feed.severity.clear();
-	const auto checked =
-		check_feed_name(feed.name).and_then([&] { return fields.result(); }).and_then([&] {
-			return check_source(feed);
-		});
-	if (!checked)
-		return tl::unexpected(checked.error());
+	NW_TRY(check_feed_name(feed.name));
+	NW_TRY(fields.result());
+	NW_TRY(check_source(feed));
 	if (const std::int64_t shortest_s = std::max<std::int64_t>(feed.shortest_pause_s(), 1);
 	    feed.interval_s < shortest_s || feed.interval_s > longest_interval_s)
 		return invalid(text("interval_secs: expected ", shortest_s, " to ", longest_interval_s,
@@ -104,7 +101,9 @@ Result<Definition> Definition::of_record(std::string_view json, const crypto::Se
 			fields.number("interval_secs"),
 			fields.text("threat_severity"),
 			fields.text_or("names", "exact") == "domains"};
-	return fields.check().and_then([&] { return source.check(); }).map([&] { return feed; });
+	NW_TRY(fields.check());
+	NW_TRY(source.check());
+	return feed;
 }
 
 std::string Definition::record(const crypto::SealingKey &sealing) const

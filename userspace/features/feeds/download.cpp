@@ -1,6 +1,7 @@
 // Follows the pages of a TAXII collection, and names the cause of each failure.
 #include "features/feeds/download.h"
 
+#include "base/percent_encoding.h"
 #include "base/json_fields.h"
 #include "base/printable.h"
 #include "base/text.h"
@@ -22,10 +23,10 @@ std::string with_parameter(std::string_view url, std::string_view key, std::stri
 	for (const char separator : {'?', '&'})
 		if (const std::size_t old = url.find(text(separator, key, '='));
 		    old != std::string_view::npos)
-			return text(url.substr(0, old + 1), key, '=', api::escape_query_value(value),
+			return text(url.substr(0, old + 1), key, '=', percent_encoded(value),
 				    url.substr(std::min(url.find('&', old + 1), url.size())));
 	return text(url, url.find('?') == std::string_view::npos ? '?' : '&', key, '=',
-		    api::escape_query_value(value));
+		    percent_encoded(value));
 }
 
 bool is_taxii_collection(const Definition &feed)

@@ -42,12 +42,10 @@ std::vector<std::string> pages_of(std::string content)
 
 Result<StoredFeed> Repository::stored_of(const state::Record &definition) const
 {
-	return Definition::of_record(definition.value, deps_.sealing).and_then([&](Definition &&feed) {
-		return deps_.store.get(status_key(feed.name))
-			.map([&](const std::optional<state::Record> &status) {
-				return StoredFeed{std::move(feed), Status::parse(status ? status->value : ""),
-						  status ? status->revision : 0};
-			});
+	auto feed = NW_TRY(Definition::of_record(definition.value, deps_.sealing));
+	return deps_.store.get(status_key(feed.name)).map([&](const std::optional<state::Record> &status) {
+		return StoredFeed{std::move(feed), Status::parse(status ? status->value : ""),
+				  status ? status->revision : 0};
 	});
 }
 
@@ -106,13 +104,11 @@ Result<> Repository::store_version(StoredFeed &feed, Version version, Operations
 	ContentStore content(deps_.store, name);
 	const auto loaded = deps_.load(name);
 	const auto old = content.head(false);
-	auto operations = old.and_then([&](const auto &) {
+	auto operations = NW_TRY(old.and_then([&](const auto &) {
 		return content.stage(version.parts, version.head,
 				     state::require(status_key(name), feed.revision),
 				     !loaded && loaded.error().kind == ErrorKind::corrupt);
-	});
-	if (!operations)
-		return tl::unexpected(operations.error());
+	}));
 	sets::FeedHead &head = version.head;
 	const bool is_same = *old && has_same_parts(**old, head);
 	head.version = (*old ? (*old)->version : 0) + (is_same ? 0 : 1);
@@ -134,9 +130,9 @@ Result<> Repository::store_version(StoredFeed &feed, Version version, Operations
 	version.parts = {};
 	return content.keep(is_held ? *old : head, is_held ? std::optional(head) : std::nullopt)
 		.and_then([&](Operations &&heads) {
-			append(*operations, std::move(heads));
-			append(*operations, std::move(more));
-			return write(feed, std::move(*operations), actor);
+			append(operations, std::move(heads));
+			append(operations, std::move(more));
+			return write(feed, std::move(operations), actor);
 		})
 		.map([&] { (void)deps_.load(name); }); // /ready reports a failure, and the node tries again.
 }
@@ -151,24 +147,20 @@ Result<> Repository::put(const Definition &feed, std::optional<std::string> cont
 			    "upgrade the remaining members first: they do not know include_subdomains");
 	std::optional<Version> version;
 	if (content) {
-		auto made = read(feed, pages_of(std::move(*content)));
-		if (!made)
-			return tl::unexpected(made.error());
-		version = std::move(*made);
+		auto made = NW_TRY(read(feed, pages_of(std::move(*content))));
+		version = std::move(made);
 	}
 	const std::scoped_lock lock(write_mutex_);
-	const auto all = list();
-	if (!all)
-		return tl::unexpected(all.error());
-	const auto old = std::ranges::find(*all, feed.name,
+	const auto all = NW_TRY(list());
+	const auto old = std::ranges::find(all, feed.name,
 					   [](const StoredFeed &each) { return each.definition.name; });
-	if (old != all->end() && !may_replace)
+	if (old != all.end() && !may_replace)
 		return fail(ErrorKind::conflict,
 			    text("feed ", feed.name, " exists: refresh it, or replace it (--replace)"));
-	if (old == all->end() && all->size() >= sets::feed_limit_count)
+	if (old == all.end() && all.size() >= sets::feed_limit_count)
 		return fail(ErrorKind::conflict,
 			    text("the limit is ", sets::feed_limit_count, " feeds: delete one"));
-	const bool is_new_source = old == all->end() || !old->definition.reads_like(feed);
+	const bool is_new_source = old == all.end() || !old->definition.reads_like(feed);
 	if (is_new_source && feed.url.empty() && !version)
 		return fail(ErrorKind::invalid_argument, "the feed needs a url, or content to upload");
 	const auto status = deps_.store.get(status_key(feed.name)).value_or(std::nullopt);
@@ -202,33 +194,30 @@ Result<> Repository::put(const Definition &feed, std::optional<std::string> cont
 
 Result<> Repository::upload(const std::string &name, std::string content, const std::string &actor)
 {
-	return get(name).and_then([&](const StoredFeed &feed) -> Result<> {
-		if (!feed.definition.url.empty())
-			return fail(ErrorKind::invalid_argument, "the feed has a url, so it takes no upload");
-		return put(feed.definition, std::move(content), actor);
-	});
+	const auto feed = NW_TRY(get(name));
+	if (!feed.definition.url.empty())
+		return fail(ErrorKind::invalid_argument, "the feed has a url, so it takes no upload");
+	return put(feed.definition, std::move(content), actor);
 }
 
 Result<> Repository::request_download(const std::string &name, bool is_forced, const std::string &actor)
 {
 	const std::scoped_lock lock(write_mutex_);
-	return get(name).and_then([&](StoredFeed &&feed) -> Result<> {
-		const std::int64_t now_ms = deps_.now_ms(),
-				   earliest_ms = feed.status.earliest_ms(feed.definition, now_ms);
-		if (feed.definition.url.empty())
-			return fail(ErrorKind::invalid_argument,
-				    "the feed has no url: upload a file instead");
-		if (now_ms < earliest_ms && !is_forced)
-			return fail(ErrorKind::conflict,
-				    text("the publisher allows the next download at ",
-					 format_time_s(earliest_ms / 1000),
-					 "; an earlier one needs force, and may get this address blocked"));
-		feed.status.requested_ms = now_ms;
-		feed.status.is_downloading = false;
-		feed.status.validators = {};
-		feed.status.node_id = deps_.node_id;
-		return write(feed, {}, actor);
-	});
+	auto feed = NW_TRY(get(name));
+	const std::int64_t now_ms = deps_.now_ms(),
+			   earliest_ms = feed.status.earliest_ms(feed.definition, now_ms);
+	if (feed.definition.url.empty())
+		return fail(ErrorKind::invalid_argument, "the feed has no url: upload a file instead");
+	if (now_ms < earliest_ms && !is_forced)
+		return fail(ErrorKind::conflict,
+			    text("the publisher allows the next download at ",
+				 format_time_s(earliest_ms / 1000),
+				 "; an earlier one needs force, and may get this address blocked"));
+	feed.status.requested_ms = now_ms;
+	feed.status.is_downloading = false;
+	feed.status.validators = {};
+	feed.status.node_id = deps_.node_id;
+	return write(feed, {}, actor);
 }
 
 Result<> Repository::approve(const std::string &name, std::string_view id, const std::string &actor)
@@ -250,9 +239,10 @@ Result<> Repository::approve(const std::string &name, std::string_view id, const
 	feed->status.hold_reason.clear();
 	feed->status.succeeded_ms = feed->status.finished_ms;
 	feed->status.is_downloading = false;
-	return content.keep(*held, std::nullopt)
-		.and_then([&](Operations &&heads) { return write(*feed, std::move(heads), actor); })
-		.map([&] { (void)deps_.load(name); });
+	auto heads = NW_TRY(content.keep(*held, std::nullopt));
+	NW_TRY(write(*feed, std::move(heads), actor));
+	(void)deps_.load(name);
+	return {};
 }
 
 Result<> Repository::erase(const std::string &name, const std::string &actor)
@@ -294,8 +284,7 @@ Result<> Repository::refresh(StoredFeed feed, const DownloadOptions &options)
 	feed.status.started_ms = deps_.now_ms();
 	feed.status.node_id = deps_.node_id;
 	std::unique_lock lock(write_mutex_);
-	if (auto claimed = write(feed, {}, own_actor); !claimed)
-		return claimed;
+	NW_TRY(write(feed, {}, own_actor));
 	lock.unlock();
 	const bool is_intact = deps_.load(feed.definition.name).has_value();
 	auto reused = feed.status.has_new_source ? reuse_preview(feed.definition) : std::nullopt;

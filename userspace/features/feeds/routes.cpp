@@ -182,9 +182,9 @@ public:
 
 	[[nodiscard]] Result<json::value> approve(const Call &call) const
 	{
-		return repository()
-			.approve(call.parameters.at(0), call.query_value("id").value_or(""), call.subject.sub)
-			.and_then([&] { return show(call); });
+		NW_TRY(repository().approve(call.parameters.at(0), call.query_value("id").value_or(""),
+					    call.subject.sub));
+		return show(call);
 	}
 
 	[[nodiscard]] Result<json::value> erase(const Call &call) const

@@ -81,12 +81,10 @@ void FleetReports::add_dns_vitals(distribution::Vitals &vitals) const
 
 Result<v1::Observations> FleetReports::read_observations(std::uint32_t finding_limit)
 {
-	const auto counts = status_.monitor().counts();
-	if (!counts)
-		return tl::unexpected(counts.error());
+	const auto counts = NW_TRY(status_.monitor().counts());
 	v1::Observations observations;
-	for (std::uint32_t number = 0; number < counts->xdp.size(); number++) {
-		const nw_verdict_count &xdp = counts->xdp[number], &poller = counts->poller[number];
+	for (std::uint32_t number = 0; number < counts.xdp.size(); number++) {
+		const nw_verdict_count &xdp = counts.xdp[number], &poller = counts.poller[number];
 		if (xdp.packets + poller.packets == 0)
 			continue;
 		auto &verdict = *observations.add_verdicts();

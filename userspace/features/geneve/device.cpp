@@ -133,27 +133,24 @@ Result<> add_route(std::uint32_t ifindex, const Network &network)
 Result<std::uint32_t> ensure_device(std::uint32_t mtu_bytes)
 {
 	if (read_link(NW_GENEVE_INTERFACE).index == 0)
-		if (const auto created = create_pair(); !created)
-			return tl::unexpected(created.error());
+		NW_TRY(create_pair());
 	const Link link = read_link(NW_GENEVE_INTERFACE);
 	if (link.mac != device_mac)
 		return fail(ErrorKind::conflict, "another program has created or changed " NW_GENEVE_INTERFACE
 						 ": run `ip link delete " NW_GENEVE_INTERFACE "`");
-	return bring_up(peer_name, mtu_bytes)
-		.and_then([&] { return bring_up(NW_GENEVE_INTERFACE, mtu_bytes); })
-		.map([&] { return link.index; });
+	NW_TRY(bring_up(peer_name, mtu_bytes));
+	NW_TRY(bring_up(NW_GENEVE_INTERFACE, mtu_bytes));
+	return link.index;
 }
 
 // The new address comes first, because the kernel removes the routes with the last address.
 Result<> set_address(std::uint32_t ifindex, const Address &address)
 {
-	const auto present = netlink::list_addresses(ifindex, AF_INET);
-	if (!present)
-		return tl::unexpected(present.error());
+	const auto present = NW_TRY(netlink::list_addresses(ifindex, AF_INET));
 	Result<> outcome;
-	if (std::ranges::count(*present, address, &netlink::InterfaceAddress::address) == 0)
+	if (std::ranges::count(present, address, &netlink::InterfaceAddress::address) == 0)
 		outcome = daemon::add_host_address(ifindex, address);
-	for (const netlink::InterfaceAddress &old : *present)
+	for (const netlink::InterfaceAddress &old : present)
 		if (outcome && old.address != address)
 			outcome = daemon::remove_host_address(ifindex, old.address, old.prefix_length);
 	return outcome;
@@ -162,15 +159,13 @@ Result<> set_address(std::uint32_t ifindex, const Address &address)
 Result<> set_routes(std::uint32_t ifindex, std::span<const Network> clients)
 {
 	std::vector<Network> present;
-	const auto listed = netlink::dump_matching(
+	NW_TRY(netlink::dump_matching(
 		netlink::route_dump(ifindex, AF_INET), [&](const netlink::Message &route) {
 			if (netlink::next_hop_of(route) == netlink::NextHop{ifindex, gateway})
 				present.push_back(
 					{netlink::address_of(route.attributes<rtmsg>().payload(RTA_DST)),
 					 route.body<rtmsg>().rtm_dst_len});
-		});
-	if (!listed)
-		return tl::unexpected(listed.error());
+		}));
 	Result<> outcome = ensure_gateway(ifindex);
 	const auto keep_first_error = [&](const Result<> &step) { outcome = outcome ? step : outcome; };
 	for (const Network &network : clients)

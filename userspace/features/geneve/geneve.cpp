@@ -150,19 +150,18 @@ void Geneve::repair()
 Result<> Geneve::set_up()
 {
 	const auto &config = context_.config.of<GeneveConfig>();
-	const auto settings = check_underlay(config.interface)
-				      .and_then([&] { return ensure_tunnel_device(config); })
-				      .and_then(std::bind_front(read_tunnel_settings, std::cref(config)));
-	if (!settings)
-		return tl::unexpected(settings.error());
-	const std::uint32_t tunnel = settings->tunnel_ifindex;
+	const auto settings =
+		NW_TRY(check_underlay(config.interface)
+			       .and_then([&] { return ensure_tunnel_device(config); })
+			       .and_then(std::bind_front(read_tunnel_settings, std::cref(config))));
+	const std::uint32_t tunnel = settings.tunnel_ifindex;
 	if (dataplane::tc_program_id(tunnel) == 0) // The clients would reach the host unfiltered.
 		return fail(ErrorKind::unavailable,
 			    "the packet pipeline is not attached to " NW_GENEVE_INTERFACE " yet");
-	return geneve::set_address(tunnel, ipv4(ntohl(settings->own[0].address_be)))
-		.and_then([&] { return programs_->attach(*settings); })
-		.and_then([&] { return loosen_reverse_path_filter(context_.files, context_.config); })
-		.and_then([&] { return geneve::set_routes(tunnel, config.clients); });
+	NW_TRY(geneve::set_address(tunnel, ipv4(ntohl(settings.own[0].address_be))));
+	NW_TRY(programs_->attach(settings));
+	NW_TRY(loosen_reverse_path_filter(context_.files, context_.config));
+	return geneve::set_routes(tunnel, config.clients);
 }
 
 // Drops only warn: a client can cause them, and the balancer would then take every node out.
@@ -206,7 +205,8 @@ Result<> uninstall_geneve(const Config &config)
 {
 	if (!geneve::has_device() && !geneve::has_pins(config.paths.bpffs))
 		return {};
-	return geneve::remove_device().and_then([&] { return geneve::remove_programs(config.paths.bpffs); });
+	NW_TRY(geneve::remove_device());
+	return geneve::remove_programs(config.paths.bpffs);
 }
 
 } // namespace neuwerk::daemon

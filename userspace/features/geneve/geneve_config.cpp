@@ -35,17 +35,15 @@ bool covers(const Network &outer, const Network &inner)
 
 Result<Network> parse_client(const GeneveConfig &geneve, const std::string &written)
 {
-	auto network = parse_tunnel_network(
-		written, "which Neuwerk does not translate, and the tunnel works only with NAT");
-	if (!network)
-		return network;
+	auto network = NW_TRY(parse_tunnel_network(
+		written, "which Neuwerk does not translate, and the tunnel works only with NAT"));
 	for (const Network &other : geneve.clients)
-		if (covers(other, *network) || covers(*network, other))
+		if (covers(other, network) || covers(network, other))
 			return refuse(text(written, " overlaps ", format_network(other),
 					   ": the policy and NAT know a client only by its address, so each "
 					   "address must exist once"));
 	for (const Network &source : geneve.sources)
-		if (covers(source, *network))
+		if (covers(source, network))
 			return refuse(text(written, " lies in the source ", format_network(source),
 					   ", so its hosts could forge tunnel packets: give the balancer "
 					   "subnets without clients"));

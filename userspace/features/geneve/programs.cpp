@@ -108,8 +108,7 @@ Result<> Programs::load(const nw_geneve_settings &settings)
 	for (bpf_map *map : {maps.geneve_new, maps.geneve_clients})
 		bpf_map__set_max_entries(map, flow_count_ / flows_per_new_flow);
 	for (bpf_map *map : {maps.geneve_flows, maps.geneve_new, maps.geneve_clients, maps.geneve_counters})
-		if (auto pinned = pin_map(map, bpffs_); !pinned)
-			return pinned;
+		NW_TRY(pin_map(map, bpffs_));
 	const int error = -geneve_bpf__load(object.get());
 	if (error == EACCES) // A missing privilege is EPERM.
 		return fail(ErrorKind::unavailable,
@@ -125,11 +124,9 @@ Result<> Programs::load(const nw_geneve_settings &settings)
 Result<> Programs::attach(const nw_geneve_settings &settings)
 {
 	if (!loaded_ || std::memcmp(&*loaded_, &settings, sizeof settings) != 0)
-		if (auto loaded = load(settings); !loaded)
-			return loaded;
-	return ensure_filter(hook_of(settings.tunnel_ifindex, BPF_TC_EGRESS), out_).and_then([&] {
-		return ensure_filter(hook_of(settings.underlay_ifindex, BPF_TC_INGRESS), in_);
-	});
+		NW_TRY(load(settings));
+	NW_TRY(ensure_filter(hook_of(settings.tunnel_ifindex, BPF_TC_EGRESS), out_));
+	return ensure_filter(hook_of(settings.underlay_ifindex, BPF_TC_INGRESS), in_);
 }
 
 Counters read_counters(const std::string &bpffs)

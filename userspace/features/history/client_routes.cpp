@@ -113,9 +113,7 @@ ClientAnswer describe_client(ClientQuery &query)
 
 ClientAnswer summarise_client(ClientQuery &query)
 {
-	const auto client = client_named(query.services.store, query.call.parameters.at(0));
-	if (!client)
-		return tl::unexpected(client.error());
+	const auto client = NW_TRY(client_named(query.services.store, query.call.parameters.at(0)));
 	(void)read_filter(query.parameters);
 	if (query.parameters.refusal)
 		return {};
@@ -127,7 +125,7 @@ ClientAnswer summarise_client(ClientQuery &query)
 	history::Summary summary(since_s * 1000, (until_s + 1) * 1000);
 	return query.sources.views
 		.visit_all(query.services, query.call,
-			   text("view=summary&cursor=&client=", format_address(*client), "&since=", since_s,
+			   text("view=summary&cursor=&client=", format_address(client), "&since=", since_s,
 				"&until=", until_s),
 			   [&](const json::value &item) { summary.add(item); })
 		.map([&](const json::object &coverage) {

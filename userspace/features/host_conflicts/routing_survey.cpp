@@ -235,21 +235,17 @@ void shorten(std::vector<std::string> &lines)
 Result<RoutingFindings> survey_routing(const DataplaneConfig &config, const Facts &facts)
 {
 	RoutingFindings findings;
-	const auto rule_set = RuleSet::read();
-	if (!rule_set)
-		return tl::unexpected(rule_set.error());
-	if (rule_set->exceeds_limit())
+	const auto rule_set = NW_TRY(RuleSet::read());
+	if (rule_set.exceeds_limit())
 		findings.warnings.push_back(
 			text("no routing rule selects clients, because there are more than ",
 			     routing::rule_limit_count, " rules: merge them"));
 	for (const IpFamily family : {IpFamily::ipv4, IpFamily::ipv6}) {
 		if (family == IpFamily::ipv6 && !config.ipv6)
 			continue;
-		const auto rules = netlink::list_rules(family == IpFamily::ipv4 ? AF_INET : AF_INET6,
-						       routing::rule_limit_count);
-		if (!rules)
-			return tl::unexpected(rules.error());
-		const KernelDelivery delivery{config, facts, *rules};
+		const auto rules = NW_TRY(netlink::list_rules(family == IpFamily::ipv4 ? AF_INET : AF_INET6,
+							      routing::rule_limit_count));
+		const KernelDelivery delivery{config, facts, rules};
 		for (std::size_t i = 0; i < facts.size(); i++)
 			if (config.ports[i].side != NW_SIDE_OUTSIDE)
 				delivery.check_inside(facts[i], family, findings);
@@ -258,7 +254,7 @@ Result<RoutingFindings> survey_routing(const DataplaneConfig &config, const Fact
 			survey.check_client(client);
 		for (const Network &network : networks_beyond_data_ports(facts, family))
 			survey.check_destination(network);
-		for (const RuleSet::Entry &entry : rule_set->entries(family == IpFamily::ipv4))
+		for (const RuleSet::Entry &entry : rule_set.entries(family == IpFamily::ipv4))
 			survey.check_rule(entry);
 	}
 	check_addresses(config, facts, findings);

@@ -29,11 +29,9 @@ bool is_stored_for(const v1::InjectedSecret &secret, const std::string &host)
 
 Result<v1::InjectedSecrets> read_secrets(const state::Store &store, const crypto::SealingKey &sealing)
 {
-	const auto stored = store.list(records::key::secrets);
-	if (!stored)
-		return tl::unexpected(stored.error());
+	const auto stored = NW_TRY(store.list(records::key::secrets));
 	v1::InjectedSecrets all;
-	for (const state::Record &record : *stored) {
+	for (const state::Record &record : stored) {
 		const auto secret =
 			records::injected_secret_in(crypto::unseal(sealing, record.value).value_or(""));
 		if (!secret)

@@ -49,25 +49,21 @@ const crypto::CaCertificate *forbids_depth(const Certificates &chain, long depth
 
 Result<Authority> Authority::read(std::string_view certificates_pem, std::string_view key_pem)
 {
-	auto pool = crypto::read_certificates(certificates_pem);
-	if (!pool)
-		return tl::unexpected(pool.error());
-	const auto public_key = crypto::public_key_of(key_pem);
-	if (!public_key)
-		return tl::unexpected(public_key.error());
+	auto pool = NW_TRY(crypto::read_certificates(certificates_pem));
+	const auto public_key = NW_TRY(crypto::public_key_of(key_pem));
 	Authority ca{.chain = {}, .key_pem = std::string(key_pem)};
 	// A public key has several encodings, so OpenSSL compares those that differ.
 	const auto has_key = [&](const crypto::CaCertificate &each) {
-		return each.public_key == *public_key || crypto::check_ca_pair(each.pem, key_pem).has_value();
+		return each.public_key == public_key || crypto::check_ca_pair(each.pem, key_pem).has_value();
 	};
-	if (!move_to_chain(*pool, ca.chain, has_key))
-		return unfit(pool->front(), "does not match the private key");
+	if (!move_to_chain(pool, ca.chain, has_key))
+		return unfit(pool.front(), "does not match the private key");
 	const auto is_issuer = [&](const auto &each) { return crypto::is_issued_by(ca.chain.back(), each); };
-	while (!ca.chain.back().is_self_signed && move_to_chain(*pool, ca.chain, is_issuer))
+	while (!ca.chain.back().is_self_signed && move_to_chain(pool, ca.chain, is_issuer))
 		if (ca.chain.size() > chain_limit_count)
 			return fail(ErrorKind::invalid_argument,
 				    text("the chain has more than ", chain_limit_count, " certificates"));
-	for (const crypto::CaCertificate &each : *pool)
+	for (const crypto::CaCertificate &each : pool)
 		ca.unrelated_subjects.push_back(each.subject);
 	if (!ca.chain.front().is_ca)
 		return unfit(ca.chain.front(),

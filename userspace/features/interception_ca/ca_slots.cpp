@@ -80,9 +80,9 @@ Result<StoredCa> StoredCa::seal(const crypto::Issued &ca, const crypto::SealingK
 
 Result<Authority> StoredCa::open(const crypto::SealingKey &sealing) const
 {
-	return crypto::unseal(sealing, key_envelope)
-		.and_then([](const std::string &der) { return crypto::key_pem_of_der(der); })
-		.and_then([&](const std::string &pem) { return Authority::read(certificates_pem, pem); });
+	const auto der = NW_TRY(crypto::unseal(sealing, key_envelope));
+	const auto pem = NW_TRY(crypto::key_pem_of_der(der));
+	return Authority::read(certificates_pem, pem);
 }
 
 std::string StoredCa::fingerprint() const
@@ -92,25 +92,20 @@ std::string StoredCa::fingerprint() const
 
 Result<CaSlots> CaSlots::read(const state::Store &store)
 {
-	const auto records = store.list(key::intercept_ca);
-	if (!records)
-		return tl::unexpected(records.error());
+	const auto records = NW_TRY(store.list(key::intercept_ca));
 	for (const Slot &slot : slot_table)
-		if (!find_record(*records, slot.certificate) != !find_record(*records, slot.envelope))
+		if (!find_record(records, slot.certificate) != !find_record(records, slot.envelope))
 			return fail(ErrorKind::corrupt, "tls intercept ca material is incomplete");
-	return slots_of(*records);
+	return slots_of(records);
 }
 
 Result<CaSlots> CaSlots::change(state::Session &session, const std::function<Result<>(CaSlots &)> &edit)
 {
 	return state::optimistically("the interception CA", [&]() -> Result<std::optional<CaSlots>> {
-		const auto records = session.list(key::intercept_ca);
-		if (!records)
-			return tl::unexpected(records.error());
-		CaSlots slots = slots_of(*records);
-		if (const auto edited = edit(slots); !edited)
-			return tl::unexpected(edited.error());
-		return state::unless_lost(session.write(operations_for(slots, *records)), slots);
+		const auto records = NW_TRY(session.list(key::intercept_ca));
+		CaSlots slots = slots_of(records);
+		NW_TRY(edit(slots));
+		return state::unless_lost(session.write(operations_for(slots, records)), slots);
 	});
 }
 
@@ -156,10 +151,8 @@ Result<> CaSlots::roll_back()
 
 Result<> check_not_cluster_ca(const Authority &ca, const state::Store &store, std::string_view stream_ca_pem)
 {
-	const auto cluster_ca = store.get(key::ca_certificate);
-	if (!cluster_ca)
-		return tl::unexpected(cluster_ca.error());
-	const std::string cluster_pem = *cluster_ca ? (*cluster_ca)->value : "";
+	const auto cluster_ca = NW_TRY(store.get(key::ca_certificate));
+	const std::string cluster_pem = cluster_ca ? cluster_ca->value : "";
 	if (has_key_of(ca.chain.front(), stream_ca_pem) ||
 	    std::ranges::any_of(ca.chain, [&](const auto &each) { return has_key_of(each, cluster_pem); }))
 		return fail(ErrorKind::invalid_argument, "this is the cluster CA, which authenticates nodes: "

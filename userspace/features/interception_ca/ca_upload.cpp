@@ -52,8 +52,7 @@ Result<Upload> read_upload(std::string_view body)
 	fields.required("ca_cert_pem", sent);
 	fields.optional("ca_key_pem", pem);
 	fields.optional("ca_key_der_b64", der_base64);
-	if (const auto read = fields.result(); !read)
-		return tl::unexpected(read.error());
+	NW_TRY(fields.result());
 	const std::string certificates_pem(trimmed(sent));
 	if (certificates_pem.empty())
 		return fail(ErrorKind::invalid_argument, "ca_cert_pem is required");
@@ -61,10 +60,8 @@ Result<Upload> read_upload(std::string_view body)
 		return fail(ErrorKind::invalid_argument,
 			    "ca_cert_pem contains a private key, and every user can "
 			    "download it: send the key only in ca_key_pem");
-	const auto key_pem = uploaded_key(pem, der_base64);
-	if (!key_pem)
-		return tl::unexpected(key_pem.error());
-	return Authority::read(certificates_pem, *key_pem)
+	const auto key_pem = NW_TRY(uploaded_key(pem, der_base64));
+	return Authority::read(certificates_pem, key_pem)
 		.and_then([&](const Authority &ca) {
 			return ca.check_usable().map([&] { return Upload{certificates_pem, ca}; });
 		})

@@ -55,20 +55,17 @@ IntermediateRenewer::IntermediateRenewer(Files &files, const Clock &clock, std::
 
 Result<> IntermediateRenewer::load()
 {
-	const auto saved = files_.read(path_);
-	if (!saved)
-		return tl::unexpected(saved.error());
-	json_fields::Reader reader(*saved, "saved intermediate");
+	const auto saved = NW_TRY(files_.read(path_));
+	json_fields::Reader reader(saved, "saved intermediate");
 	if (const std::int64_t format = reader.number("format"); format > file_format)
 		return fail(ErrorKind::corrupt, text("it has format ", format, " of a newer release"));
 	const std::string fingerprint = reader.text("ca_fingerprint"), chain_pem = reader.text("chain_pem"),
 			  key_pem = reader.text("key_pem");
-	return reader.check()
-		.and_then([&] { return Authority::read(chain_pem, key_pem); })
-		.map([&](const Authority &authority) {
-			held_ = Held{fingerprint, authority};
-			wanted_ = fingerprint;
-		});
+	NW_TRY(reader.check());
+	const auto authority = NW_TRY(Authority::read(chain_pem, key_pem));
+	held_ = Held{fingerprint, authority};
+	wanted_ = fingerprint;
+	return {};
 }
 
 void IntermediateRenewer::save()

@@ -66,19 +66,13 @@ void Kubernetes::stop()
 
 Result<kubernetes::Credentials> Kubernetes::credentials_of(const std::string &integration) const
 {
-	return api::find_integration(cluster_.store(), integration)
-		.and_then([&](const api::FoundIntegration &found) {
-			return crypto::unseal(cluster_.sealing(), found.integration.token_envelope)
-				.and_then([&](std::string &&token) -> Result<kubernetes::Credentials> {
-					if (token != printable_ascii(token))
-						return fail(ErrorKind::invalid_argument,
-							    "the token has a line break or another invalid "
-							    "character");
-					return kubernetes::Credentials{found.integration.api_server_url,
-								       found.integration.ca_cert_pem,
-								       std::move(token)};
-				});
-		});
+	const auto found = NW_TRY(api::find_integration(cluster_.store(), integration));
+	auto token = NW_TRY(crypto::unseal(cluster_.sealing(), found.integration.token_envelope));
+	if (token != printable_ascii(token))
+		return fail(ErrorKind::invalid_argument, "the token has a line break or another invalid "
+							 "character");
+	return kubernetes::Credentials{found.integration.api_server_url, found.integration.ca_cert_pem,
+				       std::move(token)};
 }
 
 std::shared_ptr<kubernetes::Watcher> Kubernetes::use(const sets::Scope &scope)

@@ -131,9 +131,7 @@ Result<std::string> ObjectTable::add_page(std::string_view json)
 		return fail(ErrorKind::unavailable,
 			    "the response is no list of Kubernetes objects: check api_server_url");
 	for (const json::value &object : items_at(page, "/items"))
-		if (const auto added = put(std::string(text_at(object, "/metadata/name")), lines_of(object));
-		    !added)
-			return tl::unexpected(added.error());
+		NW_TRY(put(std::string(text_at(object, "/metadata/name")), lines_of(object)));
 	return std::string(text_at(page, "/metadata/continue"));
 }
 
@@ -161,8 +159,7 @@ Result<> ObjectTable::add_events(std::string_view bytes)
 	for (std::size_t end = 0; (end = bytes.find('\n')) != std::string_view::npos;
 	     bytes.remove_prefix(end + 1)) {
 		const std::string event = std::exchange(partial_event_, {}).append(bytes.substr(0, end));
-		if (auto applied = event.empty() ? Result<>() : apply(event); !applied)
-			return applied;
+		NW_TRY(event.empty() ? Result<>() : apply(event));
 	}
 	if (partial_event_.append(bytes).size() > event_limit_bytes)
 		return fail(ErrorKind::unavailable, text("an event exceeds ", event_limit_bytes, " bytes"));

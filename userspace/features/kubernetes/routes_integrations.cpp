@@ -57,12 +57,10 @@ void connect(Integration &integration, const Connection &connection, const crypt
 
 Result<> check_integration_limit(const state::Session &session)
 {
-	const auto names = session.list(records::key::integration_names);
-	if (!names)
-		return tl::unexpected(names.error());
-	if (names->size() >= records::integration_limit_count)
+	const auto names = NW_TRY(session.list(records::key::integration_names));
+	if (names.size() >= records::integration_limit_count)
 		return fail(ErrorKind::resource_exhausted,
-			    text("integrations: there are ", names->size(), " already, the limit is ",
+			    text("integrations: there are ", names.size(), " already, the limit is ",
 				 records::integration_limit_count, ": delete some"));
 	return {};
 }
@@ -75,8 +73,7 @@ Result<Integration> create(Services &services, const Call &call, state::Session 
 	fields.required("name", name);
 	fields.required("kind", kind);
 	read_connection(fields, connection);
-	if (const auto read = fields.result(); !read)
-		return tl::unexpected(read.error());
+	NW_TRY(fields.result());
 	if (lower(trimmed(kind)) != "kubernetes")
 		return fail(ErrorKind::invalid_argument, "kind must be kubernetes");
 	if (is_blank(name))
@@ -84,10 +81,8 @@ Result<Integration> create(Services &services, const Call &call, state::Session 
 	if (name.size() > records::integration_name_limit_bytes)
 		return fail(ErrorKind::invalid_argument,
 			    text("name: longer than ", records::integration_name_limit_bytes, " bytes"));
-	if (const auto checked = check_connection(connection); !checked)
-		return tl::unexpected(checked.error());
-	if (const auto allowed = check_integration_limit(session); !allowed)
-		return tl::unexpected(allowed.error());
+	NW_TRY(check_connection(connection));
+	NW_TRY(check_integration_limit(session));
 
 	const std::int64_t now_ms = services.now_ms();
 	Integration integration{.id = crypto::random_uuid(),
@@ -112,28 +107,20 @@ Result<Integration> update(Services &services, const Call &call, state::Session 
 	Connection connection;
 	Fields fields(call.request.body);
 	read_connection(fields, connection);
-	if (const auto read = fields.result(); !read)
-		return tl::unexpected(read.error());
-	if (const auto checked = check_connection(connection); !checked)
-		return tl::unexpected(checked.error());
-	const auto found = find_integration(services.store, call.parameters.at(0));
-	if (!found)
-		return tl::unexpected(found.error());
+	NW_TRY(fields.result());
+	NW_TRY(check_connection(connection));
+	const auto found = NW_TRY(find_integration(services.store, call.parameters.at(0)));
 
-	const std::string key = records::integration_key(found->integration.id);
+	const std::string key = records::integration_key(found.integration.id);
 	Integration after;
 	const auto reconnect = [&](const std::optional<std::string> &current) -> Result<std::string> {
 		if (!current)
 			return fail(ErrorKind::not_found, "integration not found");
-		auto before = records::integration_of(key, *current);
-		if (!before)
-			return tl::unexpected(before.error());
-		after = std::move(*before);
+		after = NW_TRY(records::integration_of(key, *current));
 		connect(after, connection, services.sealing);
 		return record_of(after);
 	};
-	if (const auto written = rewrite(session, key, reconnect); !written)
-		return tl::unexpected(written.error());
+	NW_TRY(rewrite(session, key, reconnect));
 	return after;
 }
 
@@ -142,13 +129,11 @@ Response remove(Services &services, const Call &call, state::Session &session)
 {
 	const std::string &name = call.parameters.at(0);
 	const auto removed = [&]() -> Result<std::optional<bool>> {
-		const auto found = find_integration(services.store, name);
-		if (!found)
-			return tl::unexpected(found.error());
-		const std::string key = records::integration_key(found->integration.id);
+		const auto found = NW_TRY(find_integration(services.store, name));
+		const std::string key = records::integration_key(found.integration.id);
 		return state::unless_lost(
-			session.write({state::require(key, found->revision), state::erase(key),
-				       state::erase(records::integration_name_key(found->integration.name))}),
+			session.write({state::require(key, found.revision), state::erase(key),
+				       state::erase(records::integration_name_key(found.integration.name))}),
 			true);
 	};
 	const auto done = state::optimistically(text("integration ", name), removed);

@@ -1,6 +1,7 @@
 // Lists again after every error, because the server may have been restarted or restored meanwhile.
 #include "features/kubernetes/watcher.h"
 
+#include "base/percent_encoding.h"
 #include "store/records/integration_record.h"
 #include "base/log.h"
 #include "base/printable.h"
@@ -142,7 +143,7 @@ Result<> Watcher::watch(const Credentials &credentials, ObjectTable &table, cons
 	};
 	const auto ended = get(credentials,
 			       text("watch=true&allowWatchBookmarks=true&timeoutSeconds=", watch_timeout_s,
-				    "&resourceVersion=", api::escape_query_value(table.resource_version())),
+				    "&resourceVersion=", percent_encoded(table.resource_version())),
 			       on_data, stop);
 	return applied.and_then(
 		[&] { return ended.map([&](const std::string &) { publish(table, true); }); });
@@ -152,19 +153,17 @@ Result<> Watcher::watch(const Credentials &credentials, ObjectTable &table, cons
 Result<> Watcher::follow(const std::stop_token &stop, Duration &retry)
 {
 	const bool has_watch_failed = std::exchange(has_watch_failed_, false);
-	const auto credentials = deps_.credentials();
-	if (!credentials)
-		return tl::unexpected(credentials.error());
+	const auto credentials = NW_TRY(deps_.credentials());
 	std::unique_lock lock(mutex_);
-	status_.token_expires_s = records::expiry_of_token(credentials->token);
+	status_.token_expires_s = records::expiry_of_token(credentials.token);
 	lock.unlock();
 	ObjectTable table;
 	std::string next_page;
 	for (int count = 0; count == 0 || !next_page.empty(); count++) {
 		const auto read =
-			get(*credentials,
+			get(credentials,
 			    text("limit=", page_size,
-				 next_page.empty() ? "" : "&continue=", api::escape_query_value(next_page)),
+				 next_page.empty() ? "" : "&continue=", percent_encoded(next_page)),
 			    {}, stop)
 				.and_then([&](const std::string &page) { return table.add_page(page); });
 		if (!read || count == page_limit_count)
@@ -175,7 +174,7 @@ Result<> Watcher::follow(const std::stop_token &stop, Duration &retry)
 	publish(table, !has_watch_failed);
 	for (const Instant end = deps_.clock.now() + relist_period; deps_.clock.now() < end;) {
 		const Instant started = deps_.clock.now();
-		if (auto watched = watch(*credentials, table, stop); !watched) {
+		if (auto watched = watch(credentials, table, stop); !watched) {
 			has_watch_failed_ = watched.error().kind != ErrorKind::conflict;
 			return watched;
 		}

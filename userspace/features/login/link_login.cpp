@@ -195,11 +195,10 @@ void LinkLogin::add_routes(api::Routes &routes, api::Services &services)
 
 Result<std::string> create_setup_link(Files &files, const Config &config)
 {
-	return console_url(config).and_then([&](const std::string &base_url) {
-		return LinkStore(files, config.paths.run)
-			.create({}, host_time_s())
-			.map([&](const std::string &secret) { return link_url(base_url, secret); });
-	});
+	const auto base_url = NW_TRY(console_url(config));
+	return LinkStore(files, config.paths.run)
+		.create({}, host_time_s())
+		.map([&](const std::string &secret) { return link_url(base_url, secret); });
 }
 
 } // namespace neuwerk::daemon

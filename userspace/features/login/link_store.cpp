@@ -65,10 +65,9 @@ Result<std::string> LinkStore::create(const LoginLink &link, std::int64_t now_s)
 					 {"role", link.role},
 					 {"first_login", link.is_for_first_login ? 1 : 0},
 					 {"created_s", now_s}};
-	return make_private_directory(directory_)
-		.and_then(
-			[&] { return write_whole(files_, path_of(secret), boost::json::serialize(fields)); })
-		.map([&] { return secret; });
+	NW_TRY(make_private_directory(directory_));
+	NW_TRY(write_whole(files_, path_of(secret), boost::json::serialize(fields)));
+	return secret;
 }
 
 Result<LoginLink> LinkStore::redeem(std::string_view secret, std::int64_t now_s) const

@@ -14,13 +14,10 @@ constexpr const char *login_host_header = "x-neuwerk-login-host";
 Result<api::Response> LoginContext::begin_session(api::Services &services, identity::MintRequest user)
 {
 	user.roles.emplace_back(session_role);
-	const auto token = services.identity.mint(user);
-	if (!token)
-		return tl::unexpected(token.error());
-	return services.identity.check_token(*token).and_then([&](const identity::Subject &subject) {
-		return sessions_.log_in(*token).map([&](const std::string &cookie) {
-			return api::Response{.body = auth_user(subject), .headers = {{"set-cookie", cookie}}};
-		});
+	const auto token = NW_TRY(services.identity.mint(user));
+	const auto subject = NW_TRY(services.identity.check_token(token));
+	return sessions_.log_in(token).map([&](const std::string &cookie) {
+		return api::Response{.body = auth_user(subject), .headers = {{"set-cookie", cookie}}};
 	});
 }
 

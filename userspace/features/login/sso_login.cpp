@@ -181,11 +181,10 @@ sso::Outcome<sso::User> SsoLogin::authenticate(const Exchange &exchange, const s
 	if (!secret)
 		return refuse(500, "provider_store_error",
 			      "cannot decrypt the client secret: set client_secret again");
-	return endpoints_of(provider).and_then([&](const api::SsoEndpoints &endpoints) {
-		return sso::authenticate(
-			{provider, endpoints, step_url(exchange.base_url, provider, "callback"), login},
-			{exchange.call.query_value("code").value_or(""), *secret}, exchange.now_s);
-	});
+	const auto endpoints = NW_TRY(endpoints_of(provider));
+	return sso::authenticate(
+		{provider, endpoints, step_url(exchange.base_url, provider, "callback"), login},
+		{exchange.call.query_value("code").value_or(""), *secret}, exchange.now_s);
 }
 
 SsoLogin::Reply SsoLogin::callback(Exchange &exchange)
@@ -206,12 +205,10 @@ SsoLogin::Reply SsoLogin::callback(Exchange &exchange)
 		return refuse(400, "missing_state", "missing state");
 	if (!login)
 		return tl::unexpected(login.error());
-	const auto user = authenticate(exchange, *login);
-	if (!user)
-		return tl::unexpected(user.error());
-	const std::string sub = text("sso:", provider.id, ':', user->subject);
-	std::vector<std::string> roles{user->role};
-	if (user->may_view_cluster)
+	const auto user = NW_TRY(authenticate(exchange, *login));
+	const std::string sub = text("sso:", provider.id, ':', user.subject);
+	std::vector<std::string> roles{user.role};
+	if (user.may_view_cluster)
 		roles.emplace_back(api::cluster_view);
 	const auto session =
 		login_.begin_session(exchange.services, {sub, provider.session_ttl_s, {}, roles});
@@ -221,15 +218,15 @@ SsoLogin::Reply SsoLogin::callback(Exchange &exchange)
 	// A revocation covers only earlier tokens, and the provider may have taken long to answer.
 	if (const auto current = provider_of(exchange.services, call); !current || !current->is_enabled)
 		return refuse(401, "provider_disabled", "sso provider disabled");
-	users_.set_name(sub, user->display_name);
-	log::info(printable(text("login: ", sub, " (", user->display_name, ") logged in",
-				 origin_of(call, provider), " with role ", user->role)));
+	users_.set_name(sub, user.display_name);
+	log::info(printable(text("login: ", sub, " (", user.display_name, ") logged in",
+				 origin_of(call, provider), " with role ", user.role)));
 	api::Response response = redirect_to(login->next);
 	std::ranges::copy(session->headers, std::back_inserter(response.headers));
-	response.headers.emplace_back("set-cookie", text("neuwerk_name=", percent_encoded(user->display_name),
+	response.headers.emplace_back("set-cookie", text("neuwerk_name=", percent_encoded(user.display_name),
 							 "; Secure; SameSite=Lax; Path=/"));
 	if (provider.logs_out_at_provider)
-		response.headers.emplace_back("set-cookie", hint_cookie(provider, user->id_token));
+		response.headers.emplace_back("set-cookie", hint_cookie(provider, user.id_token));
 	return response;
 }
 
@@ -238,10 +235,8 @@ SsoLogin::Reply SsoLogin::logout(Exchange &exchange)
 	const api::SsoProvider &provider = exchange.provider;
 	if (!provider.logs_out_at_provider)
 		return redirect_to("/login");
-	const auto endpoints = endpoints_of(provider);
-	if (!endpoints)
-		return tl::unexpected(endpoints.error());
-	if (endpoints->end_session.empty())
+	const auto endpoints = NW_TRY(endpoints_of(provider));
+	if (endpoints.end_session.empty())
 		return refuse(400, "provider_config_invalid",
 			      "you are still logged in at the provider, which has no end_session_endpoint");
 	sso::Form form{{"client_id", std::string(trimmed(provider.client_id))},
@@ -250,7 +245,7 @@ SsoLogin::Reply SsoLogin::logout(Exchange &exchange)
 	     sso::split_list(exchange.call.request.header("cookie").value_or(""), ';'))
 		if (cookie.starts_with(hint_prefix) && cookie != hint_prefix)
 			form.emplace_back("id_token_hint", cookie.substr(hint_prefix.size()));
-	api::Response response = redirect_to(sso::with_query(endpoints->end_session, form));
+	api::Response response = redirect_to(sso::with_query(endpoints.end_session, form));
 	response.headers.emplace_back("set-cookie", hint_cookie(provider, ""));
 	return response;
 }

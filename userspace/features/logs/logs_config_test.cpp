@@ -13,7 +13,9 @@ Result<Config> config_of(const std::string &yaml)
 	Config config;
 	ConfigReader top = ConfigReader::parse(yaml).value();
 	read_keys(top, logs_keys(config));
-	return top.finish().and_then([&] { return check_logs(config); }).map([&] { return config; });
+	NW_TRY(top.finish());
+	NW_TRY(check_logs(config));
+	return config;
 }
 
 Result<Config> with_outputs(const std::string &outputs)

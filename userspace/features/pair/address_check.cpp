@@ -108,11 +108,8 @@ Result<> check_pair_addresses(const Config &config, const Facts &ports)
 			if (const std::string use = other_use(all[i], port, i < floating_count); !use.empty())
 				return refuse(text(format_address(all[i]), " is ", use));
 	for (const FloatingAddress &floating : floating_addresses(config, ports))
-		if (auto checked = floating.is_inside
-					   ? Result<>()
-					   : check_outside_address(floating, config.dataplane, ports);
-		    !checked)
-			return checked;
+		NW_TRY(floating.is_inside ? Result<>()
+					  : check_outside_address(floating, config.dataplane, ports));
 	return {};
 }
 

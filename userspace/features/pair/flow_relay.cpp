@@ -129,32 +129,27 @@ Result<v1::BatchReceipt> FlowRelay::deliver(const v1::NextBatchReply &batch)
 		dns_.export_grants(Address(bytes), *message.mutable_grants());
 		if (message.grants().size() < grants_limit_bytes)
 			continue;
-		if (const auto sent = send(std::exchange(message, {})); !sent)
-			return tl::unexpected(sent.error());
+		NW_TRY(send(std::exchange(message, {})));
 	}
 	message.set_batch(batch.batch());
-	return send(std::move(message)).and_then([](const std::string &body) -> Result<v1::BatchReceipt> {
-		if (v1::BatchReceipt receipt;
-		    receipt.ParseFromString(body) && receipt.outcome() != v1::BatchReceipt::UNKNOWN_FORMAT)
-			return receipt;
-		return fail(ErrorKind::conflict,
-			    "the release of the peer cannot read the flows of this node");
-	});
+	const auto body = NW_TRY(send(std::move(message)));
+	if (v1::BatchReceipt receipt;
+	    receipt.ParseFromString(body) && receipt.outcome() != v1::BatchReceipt::UNKNOWN_FORMAT)
+		return receipt;
+	return fail(ErrorKind::conflict, "the release of the peer cannot read the flows of this node");
 }
 
 Result<std::string> FlowRelay::send(v1::PairMessage message)
 {
 	const auto link = fabric_.links().find(config_.fabric);
-	const auto peer = link.and_then([this](const Link *found) { return find_peer(*found); });
-	if (!peer)
-		return tl::unexpected(peer.error());
+	const auto peer = NW_TRY(link.and_then([this](const Link *found) { return find_peer(*found); }));
 	std::unique_lock lock(mutex_);
 	*message.mutable_state() = status_.own;
 	lock.unlock();
 	DirectMessages::Message direct;
 	message.SerializeToString(direct.mutable_pair());
 	const auto response =
-		fabric_.messages().request(**link, {*peer}, std::move(direct), batch_timeout).front();
+		fabric_.messages().request(**link, {peer}, std::move(direct), batch_timeout).front();
 	if (!response)
 		return fail(ErrorKind::unavailable, "the peer does not answer: " + absence_of_peer(**link));
 	if (response->status() == 200)
@@ -213,10 +208,8 @@ Result<std::string> FlowRelay::receive(const Link &link, fabric::NodeId from, co
 {
 	if (!is_started_)
 		return fail(ErrorKind::unavailable, "neuwerkd is starting");
-	const auto peer = find_peer(link);
-	if (!peer)
-		return tl::unexpected(peer.error());
-	if (link.config().name != config_.fabric || *peer != from)
+	const auto peer = NW_TRY(find_peer(link));
+	if (link.config().name != config_.fabric || peer != from)
 		return fail(ErrorKind::forbidden,
 			    "this node is paired with " + format_address(config_.sync_peer));
 	v1::PairMessage message;

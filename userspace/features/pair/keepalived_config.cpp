@@ -187,9 +187,7 @@ Result<std::string> keepalived_config(const Config &config, const Facts &ports, 
 {
 	if (config.paths.run.find_first_of(" \t\n\"'\\$#!{}") != std::string::npos)
 		return refuse("paths.run has a character that keepalived.conf cannot hold");
-	const auto instances = instances_of(config, ports);
-	if (!instances)
-		return tl::unexpected(instances.error());
+	const auto instances = NW_TRY(instances_of(config, ports));
 	const auto &pair = config.of<PairConfig>();
 	if (metrics.address.is_unspecified())
 		metrics.address = ipv4_loopback;
@@ -202,11 +200,11 @@ Result<std::string> keepalived_config(const Config &config, const Facts &ports, 
 		script_block("neuwerk_answers", url, 2 + later, Rank::without_daemon_weight),
 		script_block("neuwerk_runs", url, 10 + 5 * later, Rank::limit - Rank::without_daemon_weight));
 	std::string names;
-	for (const VrrpInstance &instance : *instances) {
+	for (const VrrpInstance &instance : instances) {
 		file += instance_block(instance, pair);
 		names += text("        ", instance.name, '\n');
 	}
-	if (instances->size() > 1)
+	if (instances.size() > 1)
 		file += text("\nvrrp_sync_group neuwerk {\n    group {\n", names,
 			     "    }\n    sync_group_tracking_weight\n}\n");
 	return file;

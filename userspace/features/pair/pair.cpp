@@ -231,14 +231,11 @@ bool Pair::await_standby() const
 
 Result<> Pair::hand_over()
 {
-	const auto now = status();
-	if (!now)
-		return tl::unexpected(now.error());
-	if (!peer_can_serve(*now))
-		return fail(ErrorKind::conflict, "the peer cannot take over: " + now->summary());
+	const auto now = NW_TRY(status());
+	if (!peer_can_serve(now))
+		return fail(ErrorKind::conflict, "the peer cannot take over: " + now.summary());
 	const std::lock_guard lock(maintenance_mutex_);
-	if (auto saved = write_whole(context_.files, maintenance_path(context_.config), ""); !saved)
-		return saved;
+	NW_TRY(write_whole(context_.files, maintenance_path(context_.config), ""));
 	is_in_maintenance_ = true;
 	if (await_standby())
 		return {};
@@ -255,9 +252,10 @@ Result<> Pair::resume()
 	if (routes_)
 		routes_->forget_refusals();
 	const std::lock_guard lock(maintenance_mutex_);
-	return context_.files.remove(maintenance_path(context_.config))
-		.and_then([this] { return context_.files.sync_directory(context_.config.paths.state); })
-		.map([this] { is_in_maintenance_ = false; });
+	NW_TRY(context_.files.remove(maintenance_path(context_.config)));
+	NW_TRY(context_.files.sync_directory(context_.config.paths.state));
+	is_in_maintenance_ = false;
+	return {};
 }
 
 void Pair::add_routes(api::Routes &routes, api::Services &services)

@@ -233,8 +233,7 @@ Result<> check_pair(const Config &config)
 	const auto ports = facts_of(config.dataplane);
 	if (config.of<PairConfig>().node == 0 || !ports)
 		return {};
-	if (auto command = takeover::check_command(config.of<TakeoverConfig>()); !command)
-		return command;
+	NW_TRY(takeover::check_command(config.of<TakeoverConfig>()));
 	return check_pair_addresses(config, *ports).map_error([](const Error &error) {
 		return Error{error.kind, "pair: " + error.what};
 	});

@@ -94,8 +94,7 @@ Result<std::vector<PlannedFile>> plan_end(Files &files, const std::string &confi
 {
 	if (config.of<PairConfig>().node == 0)
 		return fail(ErrorKind::conflict, "this node is in no pair");
-	if (auto kept = options.is_leaving ? Result<>() : check_kept_addresses(config, ports); !kept)
-		return tl::unexpected(kept.error());
+	NW_TRY(options.is_leaving ? Result<>() : check_kept_addresses(config, ports));
 	std::vector<PlannedFile> plan;
 	if (files.read(options.keepalived_path).value_or("").starts_with(keepalived_heading))
 		plan.push_back({options.keepalived_path, std::string(keepalived_heading)});

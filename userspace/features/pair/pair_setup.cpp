@@ -94,20 +94,15 @@ Result<std::vector<PlannedFile>> plan_pair_files(Files &files, const Config &con
 	if (pair.node == 0)
 		return refuse("the section `pair` is missing: specify --node, --peer, --inside-address and "
 			      "--outside-address");
-	const auto keepalived = find_listeners(config).and_then([&](const Listeners &listeners) {
-		return facts_of(config.dataplane).and_then([&](const Facts &ports) {
-			return check_pair_addresses(config, ports).and_then([&] {
-				return keepalived_config(config, ports, listeners.metrics);
-			});
-		});
-	});
-	if (!keepalived)
-		return tl::unexpected(keepalived.error());
+	const auto listeners = NW_TRY(find_listeners(config));
+	const auto ports = NW_TRY(facts_of(config.dataplane));
+	NW_TRY(check_pair_addresses(config, ports));
+	const auto keepalived = NW_TRY(keepalived_config(config, ports, listeners.metrics));
 	if (const auto old = files.read(options.keepalived_path);
 	    old && !old->starts_with(keepalived_heading) && !options.may_replace)
 		return fail(ErrorKind::conflict,
 			    options.keepalived_path + " exists: use --replace, which keeps a copy");
-	std::vector<PlannedFile> plan{{options.keepalived_path, *keepalived}};
+	std::vector<PlannedFile> plan{{options.keepalived_path, keepalived}};
 	if (pair.fabric != PairConfig::default_fabric)
 		return plan;
 	const std::string key_path = text(config.gossip.secrets_directory, '/', pair.fabric);

@@ -20,22 +20,19 @@ Result<std::string> write_planned(Files &files, const PlannedFile &file)
 		return file.path + " is up to date\n";
 	struct stat before = {};
 	const mode_t mode = stat(file.path.c_str(), &before) == 0 ? before.st_mode & file.mode : file.mode;
-	return (old ? write_whole(files, file.path + ".before-pair", *old)
-		    : make_directories(directory_of(file.path)))
-		.and_then([&] { return write_whole(files, file.path, file.content, mode); })
-		.map([&] { return file.path + " is written\n"; });
+	NW_TRY(old ? write_whole(files, file.path + ".before-pair", *old)
+		   : make_directories(directory_of(file.path)));
+	NW_TRY(write_whole(files, file.path, file.content, mode));
+	return file.path + " is written\n";
 }
 
 } // namespace
 
 Result<std::string> read_saved_text(Files &files, const std::string &path)
 {
-	return files.read(path).and_then([](const std::string &bytes) {
-		std::string converted;
-		return utf8_of(bytes, converted).map([](std::string_view content) {
-			return std::string(content);
-		});
-	});
+	const auto bytes = NW_TRY(files.read(path));
+	std::string converted;
+	return utf8_of(bytes, converted).map([](std::string_view content) { return std::string(content); });
 }
 
 std::string replace_pair_section(std::string_view yaml, std::string section)

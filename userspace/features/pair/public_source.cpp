@@ -110,8 +110,7 @@ Result<> replace_routes(const MirroredRoutes &present, const MirroredRoutes &wan
 	     {std::tuple{RTM_DELROUTE, &present, &wanted}, {RTM_NEWROUTE, &wanted, &present}})
 		for (const MirroredRoute &route : *routes)
 			if (std::ranges::find(*others, route) == others->end())
-				if (const auto changed = change_route(type, route); !changed)
-					return tl::unexpected(changed.error());
+				NW_TRY(change_route(type, route));
 	return {};
 }
 
@@ -142,9 +141,10 @@ Result<> PublicSource::update(const std::vector<FloatingAddress> &floating, cons
 	const auto present = read_table(mirror_table);
 	if (!main || !present)
 		return tl::unexpected(main ? present.error() : main.error());
-	return replace_routes(*present, mirror_of(*main, sources))
-		.and_then([&] { return change_rule(!sources.empty()); })
-		.map([&](bool) { may_be_installed_ = !sources.empty(); });
+	NW_TRY(replace_routes(*present, mirror_of(*main, sources)));
+	NW_TRY(change_rule(!sources.empty()));
+	may_be_installed_ = !sources.empty();
+	return {};
 }
 
 } // namespace neuwerk::daemon

@@ -90,20 +90,18 @@ void PolicyFile::compare(bool may_load)
 Result<> PolicyFile::load_if_edited(bool may_load)
 {
 	const Config config = policy_.controller().config();
-	const auto file = context_.files.read(config.policy.file);
-	if (!file)
-		return tl::unexpected(file.error());
-	const bool is_known = digests_.starts_with(digest_line(*file));
+	const auto file = NW_TRY(context_.files.read(config.policy.file));
+	const bool is_known = digests_.starts_with(digest_line(file));
 	if (is_known && has_kept_edit_)
-		return report_kept_edit(config.policy, *file);
+		return report_kept_edit(config.policy, file);
 	if (is_known && policy_.controller().current_record().language != 1)
 		return {};
 	const auto current = policy_.policies().policy();
 	const auto document = current.and_then(
-		[&](const PolicyRecord &record) { return stored_form(*file, config.policy, record); });
+		[&](const PolicyRecord &record) { return stored_form(file, config.policy, record); });
 	if (is_known) { // The second digest may be that of the document before its conversion.
 		if (document && *document == current->document && !digests_.ends_with(digest_line(*document)))
-			remember(digest_line(*file) + digest_line(*document));
+			remember(digest_line(file) + digest_line(*document));
 		return {};
 	}
 	if (!document)
@@ -111,7 +109,7 @@ Result<> PolicyFile::load_if_edited(bool may_load)
 	const bool is_its_source = is_source_of(*current);
 	std::string loaded_document = *document;
 	if (*document != current->document &&
-	    (is_its_source || !digests_.empty() || !is_superseded(*file, *current))) {
+	    (is_its_source || !digests_.empty() || !is_superseded(file, *current))) {
 		if (!may_load || !is_its_source)
 			return fail(ErrorKind::conflict,
 				    text("it differs from revision ", current->revision, ", which came from ",
@@ -119,20 +117,18 @@ Result<> PolicyFile::load_if_edited(bool may_load)
 					 "; the file is new to this node, so a reload applies it"));
 		if (cluster_.cluster() && cluster_.cluster()->raft_view().leader.empty())
 			return fail(ErrorKind::unavailable, "the cluster has no leader yet");
-		const auto written = policy_.controller().write(
-			{.document = *file,
-			 .is_yaml = policy::syntax_of(*file) == policy::Syntax::yaml,
+		const auto written = NW_TRY(policy_.controller().write(
+			{.document = file,
+			 .is_yaml = policy::syntax_of(file) == policy::Syntax::yaml,
 			 .author = "neuwerkd",
 			 .message = "restart with an edited " + config.policy.file,
 			 .source = "file",
-			 .expected_revision = current->revision});
-		if (!written)
-			return tl::unexpected(written.error());
-		for (const std::string &warning : written->warnings)
+			 .expected_revision = current->revision}));
+		for (const std::string &warning : written.warnings)
 			log::warning(warning);
 		loaded_document = policy_.policies().policy().value_or(PolicyRecord()).document;
 	}
-	remember(digest_line(*file) + digest_line(loaded_document));
+	remember(digest_line(file) + digest_line(loaded_document));
 	return {};
 }
 
@@ -184,17 +180,14 @@ void PolicyFile::finish_reload()
 
 Result<> PolicyFile::report_kept_edit(const PolicyConfig &config, const std::string &file)
 {
-	const auto current = policy_.policies().policy();
-	if (!current)
-		return tl::unexpected(current.error());
+	const auto current = NW_TRY(policy_.policies().policy());
 	has_kept_edit_ =
-		current->mode != "enforce" || (!digests_.ends_with(digest_line(current->document)) &&
-					       stored_form(file, config, *current) != current->document);
+		current.mode != "enforce" || (!digests_.ends_with(digest_line(current.document)) &&
+					      stored_form(file, config, current) != current.document);
 	if (!has_kept_edit_)
 		return {};
 	return fail(ErrorKind::conflict,
-		    text("it is unchanged, so revision ", current->revision, " by ",
-			 printable(current->author),
+		    text("it is unchanged, so revision ", current.revision, " by ", printable(current.author),
 			 " stays; to return to the file, run `neuwerkctl policy apply ", config.file, '`'));
 }
 

@@ -32,20 +32,18 @@ Downloader::Downloader(SourceConfig config, const aws::Settings &settings, Files
 
 Result<api::OutboundResponse> Downloader::send(api::OutboundRequest request)
 {
-	const auto access = read_access(files_, config_);
-	if (!access)
-		return tl::unexpected(access.error());
-	request.ca_pem = access->ca_pem;
-	if (config_.is_s3())
-		return aws::parse_s3_url(config_.url).and_then([&](const aws::S3Object &object) {
-			return aws::get_object(aws_, object, request);
-		});
+	const auto access = NW_TRY(read_access(files_, config_));
+	request.ca_pem = access.ca_pem;
+	if (config_.is_s3()) {
+		const auto object = NW_TRY(aws::parse_s3_url(config_.url));
+		return aws::get_object(aws_, object, request);
+	}
 	// libcurl follows an https URL only to https, and sends Authorization only to the first host and
 	// port.
 	const bool is_https = api::parse_url(config_.url).value_or(api::Url()).scheme == "https";
 	request.redirect_limit_count = is_https ? redirect_limit_count : 0;
-	if (!access->authorization.empty())
-		request.headers.push_back("Authorization: " + access->authorization);
+	if (!access.authorization.empty())
+		request.headers.push_back("Authorization: " + access.authorization);
 	request.headers.emplace_back("Cache-Control: no-cache");
 	return deps_.fetch(request, {.bypasses_proxy = !is_https, .needs_length = true});
 }
@@ -58,18 +56,16 @@ Result<Download> Downloader::get(const std::string &etag)
 				     .is_cancelled = deps_.is_cancelled};
 	if (!etag.empty())
 		request.headers.push_back("If-None-Match: " + etag);
-	auto response = send(std::move(request));
-	if (!response)
-		return tl::unexpected(response.error());
-	if (response->status == 304 && !etag.empty())
+	auto response = NW_TRY(send(std::move(request)));
+	if (response.status == 304 && !etag.empty())
 		return Download{std::nullopt, etag};
-	if (response->status != 200)
-		return fail(ErrorKind::unavailable, text("the server answered with status ", response->status,
-							 meaning_of(response->status)));
-	const std::string &sent = response->headers["etag"];
-	return Download{std::move(response->body),
+	if (response.status != 200)
+		return fail(ErrorKind::unavailable, text("the server answered with status ", response.status,
+							 meaning_of(response.status)));
+	const std::string &sent = response.headers["etag"];
+	return Download{std::move(response.body),
 			sent.size() <= etag_limit_bytes && printable_ascii(sent) == sent ? sent : "",
-			api::parse_http_date_s(response->headers["last-modified"]).value_or(0)};
+			api::parse_http_date_s(response.headers["last-modified"]).value_or(0)};
 }
 
 } // namespace neuwerk::policy_source

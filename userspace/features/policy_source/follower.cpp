@@ -50,16 +50,14 @@ Poll Follower::poll()
 
 Result<Follower::History> Follower::read_history() const
 {
-	const auto records = deps_.history();
-	if (!records)
-		return tl::unexpected(records.error());
+	const auto records = NW_TRY(deps_.history());
 	const Peers peers = deps_.peers();
 	History history{.rank = std::min(peers.rank, rank_limit_count)};
-	if (!records->empty()) {
-		history.head = records->front().revision;
-		history.is_head_loaded = records->front().source == url_source;
+	if (!records.empty()) {
+		history.head = records.front().revision;
+		history.is_head_loaded = records.front().source == url_source;
 	}
-	for (const api::PolicyRecord &record : *records) {
+	for (const api::PolicyRecord &record : records) {
 		const auto version = version_of(record);
 		if (!version || peers.lost_revisions.contains(record.revision))
 			continue;
@@ -72,33 +70,27 @@ Result<Follower::History> Follower::read_history() const
 
 Result<Poll> Follower::try_poll()
 {
-	const auto before = read_history();
-	if (!before)
-		return tl::unexpected(before.error());
-	has_policy_ = before->head != 0;
+	const auto before = NW_TRY(read_history());
+	has_policy_ = before.head != 0;
 	const auto document = download();
 	if (!document) {
 		progress_.held_count = 0;
 		return tl::unexpected(document.error());
 	}
-	const auto history = read_history();
-	if (!history)
-		return tl::unexpected(history.error());
+	const auto history = NW_TRY(read_history());
 	// Another member has loaded a version meanwhile, which may be later than this download.
-	if (history->loaded != before->loaded)
+	if (history.loaded != before.loaded)
 		return Poll{Outcome::waiting, shortest_pause};
-	return act(*history, *document);
+	return act(history, *document);
 }
 
 // Returns nullopt if the document is still `seen_`.
 Result<std::optional<std::string>> Follower::download()
 {
-	auto got = deps_.download(deps_.clock.now() < etag_expiry_ ? etag_ : "");
-	if (!got)
-		return tl::unexpected(got.error());
-	if (!got->document)
+	auto got = NW_TRY(deps_.download(deps_.clock.now() < etag_expiry_ ? etag_ : ""));
+	if (!got.document)
 		return std::nullopt;
-	const Version version{digest_of(url_), digest_of(*got->document), got->modified_s};
+	const Version version{digest_of(url_), digest_of(*got.document), got.modified_s};
 	if (version.digest != seen_.digest)
 		progress_ = {};
 	if (is_forced_ || deps_.clock.now() >= etag_expiry_ || version.digest != seen_.digest) {
@@ -106,8 +98,8 @@ Result<std::optional<std::string>> Follower::download()
 		etag_expiry_ = deps_.clock.now() + etag_lifetime;
 	}
 	seen_ = version;
-	etag_ = got->etag;
-	return std::move(got->document);
+	etag_ = got.etag;
+	return std::move(got.document);
 }
 
 Result<Poll> Follower::act(const History &history, const std::optional<std::string> &document)

@@ -101,10 +101,9 @@ std::string SourceConfig::shown_url() const
 
 Result<Access> read_access(Files &files, const SourceConfig &config)
 {
-	return read_ca(files, config.ca_file).and_then([&](const std::string &ca_pem) {
-		return read_authorization(files, config).map([&](const std::string &authorization) {
-			return Access{ca_pem, authorization};
-		});
+	const auto ca_pem = NW_TRY(read_ca(files, config.ca_file));
+	return read_authorization(files, config).map([&](const std::string &authorization) {
+		return Access{ca_pem, authorization};
 	});
 }
 

@@ -74,21 +74,18 @@ Result<std::shared_ptr<replay::Run>> Replay::begin(api::Services &services, cons
 		return fail(ErrorKind::invalid_argument,
 			    "the request has no policy to replay the history against");
 	const auto record =
-		call.query_value("revision")
-			? number_in(call, "revision", INT64_MAX).and_then([&](std::uint64_t revision) {
-				  return services.policies.policy_at(revision);
-			  })
-			: services.policies.policy();
-	if (!record)
-		return tl::unexpected(record.error());
-	const LargeWork work(record->document.size() + call.request.body.size());
+		NW_TRY(call.query_value("revision")
+			       ? number_in(call, "revision", INT64_MAX).and_then([&](std::uint64_t revision) {
+					 return services.policies.policy_at(revision);
+				 })
+			       : services.policies.policy());
+	const LargeWork work(record.document.size() + call.request.body.size());
 	auto draft = api::sent_document(services, call.request).and_then([this](const std::string &document) {
 		return status_.monitor().compile(document);
 	});
-	auto base = draft.and_then([&](const auto &) { return status_.monitor().compile(record->document); });
-	if (!base)
-		return tl::unexpected(base.error());
-	return std::make_shared<replay::Run>(replay::Side(std::move(base->policy), base->compiled),
+	auto base = NW_TRY(
+		draft.and_then([&](const auto &) { return status_.monitor().compile(record.document); }));
+	return std::make_shared<replay::Run>(replay::Side(std::move(base.policy), base.compiled),
 					     replay::Side(std::move(draft->policy), draft->compiled), since_s,
 					     now_s,
 					     has_since ? "Since " + format_time_s(since_s)

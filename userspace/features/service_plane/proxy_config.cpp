@@ -118,8 +118,7 @@ Result<> check_proxy(const Config &config)
 {
 	const auto &proxy = config.of<ProxyConfig>();
 	for (const HostCaConfig &each : proxy.upstream.host_cas)
-		if (const auto pem = read_ca_file("proxy.host_cas", each.path, host_ca_limit_bytes); !pem)
-			return tl::unexpected(pem.error());
+		NW_TRY(read_ca_file("proxy.host_cas", each.path, host_ca_limit_bytes));
 	if (proxy.upstream_ca.empty())
 		return {};
 	return read_ca_file("proxy.upstream_ca", proxy.upstream_ca, upstream_ca_limit_bytes)

@@ -200,10 +200,8 @@ Result<> ProxyRunner::check_host(const State &state)
 Result<> ProxyRunner::install()
 {
 	const Config &config = deps_.config;
-	if (auto installed = steering_.install(steered_ports_of(config), dns_listeners_); !installed)
-		return installed;
-	if (auto repaired = repair_routing_rules(); !repaired) // Other rules may precede the new ones.
-		return repaired;
+	NW_TRY(steering_.install(steered_ports_of(config), dns_listeners_));
+	NW_TRY(repair_routing_rules()); // Other rules may precede the new ones.
 	if (fallback_)
 		return {};
 	return steering::FallbackListener::start(config.paths.bpffs, deps_.on_reset)
@@ -239,8 +237,7 @@ Result<> ProxyRunner::supervise(State &state, const v1::ProxySettings &given)
 	if (is_outdated)
 		return fail(ErrorKind::unavailable,
 			    "the proxy is being replaced: its binary, libraries or options changed");
-	if (auto sent = send_blocks(*client_, status->pid()); !sent)
-		return sent;
+	NW_TRY(send_blocks(*client_, status->pid()));
 	v1::ProxySettings settings = host_settings_;
 	settings.MergeFrom(given);
 	settings.set_logs_requests(deps_.logs_requests);

@@ -100,8 +100,7 @@ Result<identity::Subject> Authenticator::authenticate(identity::Identity &identi
 		       : owner_of(written, routed_mark)
 			       ? by_token(std::string(without_issuer(written)))
 			       : or_of_peer(identity.authenticate(credentials), presented);
-	if (const auto admitted = subject ? admit(*subject) : Result<>(); !admitted)
-		return tl::unexpected(admitted.error());
+	NW_TRY(subject ? admit(*subject) : Result<>());
 	return subject;
 }
 
@@ -240,11 +239,9 @@ Result<std::string> Authenticator::token_of(std::string_view session)
 	const std::string key = key_in_map(session);
 	if (log_.read([&](const Restrictions &all) { return all.find(topic::session, key) != nullptr; }))
 		return no_session();
-	auto sealed = look_up(key, owner_of(session).value_or(0));
-	if (!sealed)
-		return sealed;
+	auto sealed = NW_TRY(look_up(key, owner_of(session).value_or(0)));
 	const auto token =
-		crypto::aead_open(sealing_key_of(session), std::string(nonce_bytes, '\0'), "", *sealed);
+		crypto::aead_open(sealing_key_of(session), std::string(nonce_bytes, '\0'), "", sealed);
 	return token ? Result<std::string>(*token) : no_session();
 }
 

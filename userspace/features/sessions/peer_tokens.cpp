@@ -207,23 +207,18 @@ void PeerTokens::run(const std::stop_token &stop)
 Result<identity::Subject> PeerTokens::verify(std::string_view token, std::int64_t now_ms,
 					     const LookUp &look_up) const
 {
-	const auto parsed = identity::parse_token(token);
-	if (!parsed)
-		return tl::unexpected(parsed.error());
-	const std::string key = text(key_entry, parsed->kid);
+	const auto parsed = NW_TRY(identity::parse_token(token));
+	const std::string key = text(key_entry, parsed.kid);
 	identity::KeySet keys;
 	if (is_withdrawn(key))
-		keys.keys.push_back({.kid = parsed->kid, .retired = true});
+		keys.keys.push_back({.kid = parsed.kid, .retired = true});
 	else if (const auto public_key = look_up(key); public_key && shares_a_key(*public_key))
-		keys.keys.push_back({parsed->kid, public_key->substr(0, signing_key_bytes)});
+		keys.keys.push_back({parsed.kid, public_key->substr(0, signing_key_bytes)});
 	else if (!public_key && public_key.error().kind != ErrorKind::unauthenticated)
 		return tl::unexpected(public_key.error());
-	const identity::Claims &claims = parsed->claims;
-	if (const auto checked = identity::check_token(*parsed, keys).and_then([&] {
-		    return identity::check_times(claims, now_ms / 1000);
-	    });
-	    !checked)
-		return tl::unexpected(checked.error());
+	const identity::Claims &claims = parsed.claims;
+	NW_TRY(identity::check_token(parsed, keys));
+	NW_TRY(identity::check_times(claims, now_ms / 1000));
 	identity::Subject subject{claims.subject, claims.service_account, claims.expires_s,
 				  claims.roles,   claims.token_id,        claims.issued_s};
 	if (!claims.service_account)

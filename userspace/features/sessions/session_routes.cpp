@@ -39,8 +39,7 @@ Result<std::string> presented_token(const api::Request &request)
 	std::string written;
 	api::Fields fields(request.body);
 	fields.required("token", written);
-	if (auto read = fields.result(); !read)
-		return tl::unexpected(std::move(read.error()));
+	NW_TRY(fields.result());
 	std::string_view token = trimmed(written);
 	if (token.starts_with("Bearer ") || token.starts_with("bearer "))
 		token = trimmed(token.substr(7));

@@ -121,11 +121,9 @@ Result<identity::Subject> Sessions::authenticate(const identity::Credentials &cr
 
 Result<std::string> Sessions::log_in(const std::string &token)
 {
-	return authenticator_.check_token(cluster_.identity(), token)
-		.and_then([&](const identity::Subject &subject) {
-			return authenticator_.admit(subject).map(
-				[&] { return set_cookie_of(authenticator_.begin_session(token, subject)); });
-		});
+	const auto subject = NW_TRY(authenticator_.check_token(cluster_.identity(), token));
+	return authenticator_.admit(subject).map(
+		[&] { return set_cookie_of(authenticator_.begin_session(token, subject)); });
 }
 
 // An operator can revoke a leaked token without knowing its id.

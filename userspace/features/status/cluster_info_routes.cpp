@@ -28,10 +28,8 @@ Result<std::string> info(Services &services, const daemon::FabricNode *fabric,
 			  {"nodes", json::array()},
 			  {"warnings", json::array()}};
 	if (services.cluster) {
-		const auto state = services.cluster->state();
-		if (!state)
-			return tl::unexpected(state.error());
-		info = info_of(*state, services.now_ms());
+		const auto state = NW_TRY(services.cluster->state());
+		info = info_of(state, services.now_ms());
 	}
 	info["external_url"] = services.external_url;
 	if (fabric) {

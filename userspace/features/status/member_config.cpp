@@ -149,10 +149,8 @@ Result<std::string> member_config(const api::Services &services, const Config &c
 	std::string lines;
 	SharedPorts listeners{config, address};
 	if (config.cluster && services.cluster) {
-		const auto state = services.cluster->state();
-		if (!state)
-			return tl::unexpected(state.error());
-		lines = raft_member_lines(*config.cluster, *state, address);
+		const auto state = NW_TRY(services.cluster->state());
+		lines = raft_member_lines(*config.cluster, state, address);
 		const Endpoint own = parse_endpoint(config.cluster->advertise).value_or(config.cluster->bind);
 		for (const std::uint16_t port :
 		     {config.cluster->bind.port, join_bind_of(*config.cluster).port})
@@ -162,8 +160,7 @@ Result<std::string> member_config(const api::Services &services, const Config &c
 	}
 	lines += links.all().empty() ? "" : "fabrics:\n";
 	for (const auto &link : links.all()) {
-		if (const auto running = link->service(); !running)
-			return tl::unexpected(running.error());
+		NW_TRY(link->service());
 		const FabricConfig &fabric = link->config();
 		const std::vector<fabric::Member> members = link->members();
 		const Address own = members.empty() ? address : members.front().endpoint.address;

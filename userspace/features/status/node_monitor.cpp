@@ -112,34 +112,28 @@ Result<NodeStatus> NodeMonitor::status()
 {
 	// The poller and the kernel are asked here, so that a slow answer never holds up the control thread.
 	Result<v1::StatusReply> poller = deps_.poller.status();
-	auto facts = deps_.read_port_states();
-	if (!facts)
-		return tl::unexpected(facts.error());
-	const auto ports = dataplane_config();
-	if (!ports)
-		return tl::unexpected(ports.error());
-	auto way = deps_.has_ports ? egress_status(*ports, *facts, deps_.routes, gateways_, deps_.now())
-				   : EgressStatus();
-	if (!way)
-		return tl::unexpected(way.error());
+	auto facts = NW_TRY(deps_.read_port_states());
+	const auto ports = NW_TRY(dataplane_config());
+	auto way = NW_TRY(deps_.has_ports ? egress_status(ports, facts, deps_.routes, gateways_, deps_.now())
+					  : EgressStatus());
 	auto cluster = deps_.cluster();
 	StorageHealth storage = deps_.storage();
 	return deps_.loop.call([&]() -> Result<NodeStatus> {
 		const Config &config = deps_.control.config();
-		remember_networks(*facts, deps_.control.facts()); // a lost lease makes no port IPv6-only
+		remember_networks(facts, deps_.control.facts()); // a lost lease makes no port IPv6-only
 		NodeStatus status{.policy = deps_.control.status(),
 				  .generation = deps_.enforcer.generation(),
 				  .policy_source = deps_.control.policy_source(),
-				  .snat = describe_snat(config.dataplane, *facts),
+				  .snat = describe_snat(config.dataplane, facts),
 				  .checks = {},
 				  .ports = {},
 				  .poller = std::move(poller)};
 		status.ports_state = deps_.enforcer.ports_state();
-		warn_of_uplinks(*way, config.dataplane, *facts);
-		const std::vector<std::string> detached = without_xdp(config.dataplane, *facts);
+		warn_of_uplinks(way, config.dataplane, facts);
+		const std::vector<std::string> detached = without_xdp(config.dataplane, facts);
 		status.checks = checks_of(
 			{.poller_error = status.poller ? "" : status.poller.error().what,
-			 .missing = missing_of(config.dataplane, *facts),
+			 .missing = missing_of(config.dataplane, facts),
 			 .policy_ready = deps_.control.policy_ready(),
 			 .generation = status.generation,
 			 .draining = draining_,
@@ -155,7 +149,7 @@ Result<NodeStatus> NodeMonitor::status()
 					 .unread = status.policy.unread},
 			 .storage = storage,
 			 .is_unwritten = is_unwritten(storage.is_open),
-			 .egress_status = std::move(*way),
+			 .egress_status = std::move(way),
 			 .port_fault = detached.empty() && status.ports_state.lacks_only_interfaces
 					       ? ""
 					       : status.ports_state.fault});
@@ -165,10 +159,10 @@ Result<NodeStatus> NodeMonitor::status()
 			status.checks.push_back(
 				AdmissionReport(status.poller->admission(), deps_.generations).check());
 		deps_.add_checks(status.checks);
-		for (std::size_t i = 0; i < facts->size(); i++)
-			status.ports.push_back({(*facts)[i].interface,
+		for (std::size_t i = 0; i < facts.size(); i++)
+			status.ports.push_back({facts[i].interface,
 						std::string(side_name(config.dataplane.ports[i].side)),
-						(*facts)[i].mtu});
+						facts[i].mtu});
 		return status;
 	});
 }
@@ -186,37 +180,35 @@ Result<NamedExplanation> NodeMonitor::evaluate(const model::Packet &question,
 	bool is_built_in = false;
 	std::uint32_t generation = 0;
 	std::optional<policy::CompiledPolicy> tables;
-	auto explanation = deps_.loop.call([&] {
+	auto explanation = NW_TRY(deps_.loop.call([&] {
 		tables = deps_.control.enforced_tables();
 		generation = deps_.enforcer.generation();
 		is_built_in = is_unwritten(true);
 		return port ? deps_.enforcer.explain_on(*port, question) : deps_.enforcer.explain(question);
-	});
-	if (!explanation)
-		return tl::unexpected(explanation.error());
-	const bool awaits_tls = !explanation->decided && model::allows(explanation->verdict);
-	if (assumed && (explanation->decided || awaits_tls) &&
-	    !policy::is_inbound_rule(explanation->decision)) {
-		if (!tables || assumed->generation != explanation->generation)
+	}));
+	const bool awaits_tls = !explanation.decided && model::allows(explanation.verdict);
+	if (assumed && (explanation.decided || awaits_tls) &&
+	    !policy::is_inbound_rule(explanation.decision)) {
+		if (!tables || assumed->generation != explanation.generation)
 			return fail(ErrorKind::unavailable, "the policy has just changed: try again");
 		const bool was_allowed =
-			awaits_tls || explanation->decision.verdict == NW_VERDICT_forwarded_in_xdp;
-		explanation->decision = assumed->decide(*tables);
-		explanation->decided = true;
-		if (explanation->decision.verdict != NW_VERDICT_forwarded_in_xdp)
-			explanation->verdict = static_cast<nw_verdict>(explanation->decision.verdict);
+			awaits_tls || explanation.decision.verdict == NW_VERDICT_forwarded_in_xdp;
+		explanation.decision = assumed->decide(*tables);
+		explanation.decided = true;
+		if (explanation.decision.verdict != NW_VERDICT_forwarded_in_xdp)
+			explanation.verdict = static_cast<nw_verdict>(explanation.decision.verdict);
 		else if (!was_allowed)
-			explanation->verdict = NW_VERDICT_handed_to_poller;
+			explanation.verdict = NW_VERDICT_handed_to_poller;
 	}
 	if (tables)
-		name_inbound_denial(*tables, generation, question, *explanation);
-	NamedExplanation named{*explanation, {}, {}, {}};
-	named.revision = deps_.generations.origin(explanation->generation).revision;
+		name_inbound_denial(*tables, generation, question, explanation);
+	NamedExplanation named{explanation, {}, {}, {}};
+	named.revision = deps_.generations.origin(explanation.generation).revision;
 	named.is_unwritten = is_built_in;
-	if (!explanation->decided)
+	if (!explanation.decided)
 		return named;
-	const nw_decision &decision = explanation->decision;
-	const auto policy = deps_.generations.find(explanation->generation);
+	const nw_decision &decision = explanation.decision;
+	const auto policy = deps_.generations.find(explanation.generation);
 	if (!policy) {
 		named.group = forgotten;
 		return named;
@@ -233,28 +225,24 @@ Result<NamedExplanation> NodeMonitor::evaluate(const model::Packet &question,
 
 Result<NamedExplanation> NodeMonitor::explain(const model::Packet &question, const Assumption *assumed)
 {
-	const auto facts = deps_.read_port_states();
-	if (!facts)
-		return tl::unexpected(facts.error());
-	const RoutingContext routing{deps_.control.config().dataplane, *facts, deps_.routes, gateways_};
+	const auto facts = NW_TRY(deps_.read_port_states());
+	const RoutingContext routing{deps_.control.config().dataplane, facts, deps_.routes, gateways_};
 	auto port = host_ingress(question, routing);
 	// That number names the first inbound rule. Without one, a question is about a packet from inside.
 	if (const auto active = active_policy().second;
 	    !port && active && !active->rule_name({NW_TARGET_GROUP, 0}).empty())
 		port = inbound_ingress(question, routing);
-	auto named = evaluate(question, port, assumed);
-	if (!named)
-		return named;
-	if (named->explanation.verdict == NW_VERDICT_dropped_blocked && deps_.block_of)
-		named->block = deps_.block_of(question);
+	auto named = NW_TRY(evaluate(question, port, assumed));
+	if (named.explanation.verdict == NW_VERDICT_dropped_blocked && deps_.block_of)
+		named.block = deps_.block_of(question);
 	auto way = find_ingress(question, routing);
-	if (way && !way->stop && model::allows(named->explanation.verdict)) {
+	if (way && !way->stop && model::allows(named.explanation.verdict)) {
 		model::Packet translated = question;
-		translated.destination = named->target ? named->target->address : question.destination;
+		translated.destination = named.target ? named.target->address : question.destination;
 		const bool goes_inside =
-			policy::is_inbound_rule(named->explanation.decision) ||
+			policy::is_inbound_rule(named.explanation.decision) ||
 			std::ranges::any_of(
-				compile_context_of(deps_.control.config(), *facts).internal,
+				compile_context_of(deps_.control.config(), facts).internal,
 				[&](const Network &each) { return each.contains(question.destination); });
 		if (const auto poller = deps_.poller.status())
 			way = goes_inside && !is_exempt_outside(question.destination, routing)
@@ -266,20 +254,16 @@ Result<NamedExplanation> NodeMonitor::explain(const model::Packet &question, con
 	}
 	if (!way)
 		return tl::unexpected(way.error());
-	named->way = std::move(*way);
-	choose_external_address(named->way, question.source, *facts, deps_.enforcer.shared_memory());
+	named.way = std::move(*way);
+	choose_external_address(named.way, question.source, facts, deps_.enforcer.shared_memory());
 	return named;
 }
 
 Result<NodeMonitor::Draft> NodeMonitor::compile(const std::string &document)
 {
-	auto policy = policy::parse(document, policy::syntax_of(document));
-	if (!policy)
-		return tl::unexpected(policy.error());
-	auto compiled = deps_.loop.call([&] { return deps_.control.compile(*policy); });
-	if (!compiled)
-		return tl::unexpected(compiled.error());
-	return Draft{std::move(*policy), std::move(*compiled)};
+	auto policy = NW_TRY(policy::parse(document, policy::syntax_of(document)));
+	auto compiled = NW_TRY(deps_.loop.call([&] { return deps_.control.compile(policy); }));
+	return Draft{std::move(policy), std::move(compiled)};
 }
 
 std::optional<policy::CompiledPolicy> NodeMonitor::active_tables(std::uint32_t generation)

@@ -160,8 +160,7 @@ Result<v1::ListFlowsRequest> flow_request_of(const api::FlowFilter &filter, Node
 			    "rule: the group and rule names of the active policy are not available");
 	question.set_generation(generation);
 	for (const std::string &rule : filter.rules)
-		if (const auto added = add_decider(rule, *policy, question); !added)
-			return tl::unexpected(added.error());
+		NW_TRY(add_decider(rule, *policy, question));
 	return question;
 }
 
@@ -233,15 +232,13 @@ std::string NodeReports::readiness(bool dataplane_only, bool &is_ready)
 
 Result<std::string> NodeReports::node_status()
 {
-	auto status = deps_.node.status();
-	if (!status)
-		return tl::unexpected(status.error());
-	const v1::NodeStatusReply reply = reply_of(*status);
+	auto status = NW_TRY(deps_.node.status());
+	const v1::NodeStatusReply reply = reply_of(status);
 	json::parse_options options;
 	options.allow_invalid_utf8 = true; // A detail may quote a file name.
 	json::value tree = json::parse(v1::to_json(reply), {}, options);
-	for (std::size_t i = 0; i < status->checks.size(); i++)
-		if (status->checks[i].ok && status->checks[i].is_warning)
+	for (std::size_t i = 0; i < status.checks.size(); i++)
+		if (status.checks[i].ok && status.checks[i].is_warning)
 			tree.at("checks").at(i).as_object()["warning"] = true;
 	if (reply.has_dataplane())
 		tree.at("dataplane").as_object()["admission"] = admission_of(reply.dataplane(), deps_.node);
@@ -250,27 +247,23 @@ Result<std::string> NodeReports::node_status()
 
 Result<std::string> NodeReports::counters()
 {
-	const auto counts = deps_.node.counts();
-	if (!counts)
-		return tl::unexpected(counts.error());
+	const auto counts = NW_TRY(deps_.node.counts());
 	v1::CountersReply reply;
-	add_counters("xdp", counts->xdp, reply);
-	add_counters("poller", counts->poller, reply);
+	add_counters("xdp", counts.xdp, reply);
+	add_counters("poller", counts.poller, reply);
 	return v1::to_json(reply);
 }
 
 Result<std::string> NodeReports::flows(const api::FlowFilter &filter)
 {
 	for (int tries_left = 3;; tries_left--) { // A new policy renumbers the rules.
-		const auto question = flow_request_of(filter, deps_.node);
-		if (!question)
-			return tl::unexpected(question.error());
+		const auto question = NW_TRY(flow_request_of(filter, deps_.node));
 		std::string out = "[";
 		const FlowNames flow_names(deps_.node, deps_.dns);
 		std::uint32_t count = 0;
-		const auto listed = deps_.node.poller().list_flows(*question, [&](const v1::Flow &flow) {
+		const auto listed = deps_.node.poller().list_flows(question, [&](const v1::Flow &flow) {
 			const FlowNames::Names found = flow_names.of(flow);
-			if (!has_wanted_rule(*question, flow, found))
+			if (!has_wanted_rule(question, flow, found))
 				return true;
 			out += text(out.size() > 1 ? "," : "", v1::to_json(flow));
 			out.back() = ','; // The names join the same object.
@@ -283,7 +276,7 @@ Result<std::string> NodeReports::flows(const api::FlowFilter &filter)
 					   {"workload", deps_.workload_of(parse_address(flow.inside_address())
 										  .value_or(Address()))}}),
 				   1);
-			return ++count != question->limit();
+			return ++count != question.limit();
 		});
 		if (listed)
 			return out + "]";
@@ -294,25 +287,21 @@ Result<std::string> NodeReports::flows(const api::FlowFilter &filter)
 
 Result<std::string> NodeReports::nat()
 {
-	auto status = deps_.node.status();
-	if (!status)
-		return tl::unexpected(status.error());
+	auto status = NW_TRY(deps_.node.status());
 	json::array pools;
-	if (!status->poller)
-		return tl::unexpected(status->poller.error());
-	const auto config = deps_.node.dataplane_config();
-	if (!config)
-		return tl::unexpected(config.error());
-	for (const v1::SnatPool &pool : status->poller->snat_pools())
-		pools.push_back(pool_of(pool, *config));
-	const NatConfig &nat = config->nat;
+	if (!status.poller)
+		return tl::unexpected(status.poller.error());
+	const auto config = NW_TRY(deps_.node.dataplane_config());
+	for (const v1::SnatPool &pool : status.poller->snat_pools())
+		pools.push_back(pool_of(pool, config));
+	const NatConfig &nat = config.nat;
 	const NatPorts ports = own_nat_ports(nat);
 	return json::serialize(json::object{
-		{"mode", status->snat},
+		{"mode", status.snat},
 		{"mapping", nat.is_endpoint_independent ? "endpoint_independent" : "endpoint_dependent"},
 		{"ports", ports.last == 0 ? "1024-65535" : text(ports.first, '-', ports.last)},
 		{"pools", std::move(pools)},
-		{"admission", admission_of(*status->poller, deps_.node)}});
+		{"admission", admission_of(*status.poller, deps_.node)}});
 }
 
 Result<json::object> NodeReports::stats_object()
@@ -321,13 +310,11 @@ Result<json::object> NodeReports::stats_object()
 	if (recent_stats())
 		return stats_object_;
 	const Instant now = deps_.clock.now();
-	const auto counts = deps_.node.counts();
-	if (!counts)
-		return tl::unexpected(counts.error());
+	const auto counts = NW_TRY(deps_.node.counts());
 	const auto poller = deps_.node.poller().status(); // its numbers are 0 while it does not answer
 	Fates fates;
-	fates.add(counts->xdp);
-	fates.add(counts->poller);
+	fates.add(counts.xdp);
+	fates.add(counts.poller);
 	const SnatUse snat = poller ? snat_use(*poller) : SnatUse{};
 	const std::uint64_t active = poller ? poller->active_flows() : 0;
 	const std::uint64_t opened = deps_.node.flows_opened(), closed = deps_.node.flows_closed();
@@ -342,9 +329,9 @@ Result<json::object> NodeReports::stats_object()
 		   {{"allow", fates.allowed_bytes}, {"deny", fates.denied_bytes}, {"pending_tls", 0}}},
 		  {"flows_opened", opened},
 		  {"flows_closed", closed},
-		  {"ipv4_fragments_dropped", both(*counts, NW_VERDICT_dropped_fragment) +
-						     both(*counts, NW_VERDICT_dropped_fragment_overlap)},
-		  {"ipv4_ttl_exceeded", both(*counts, NW_VERDICT_dropped_ttl)}}},
+		  {"ipv4_fragments_dropped", both(counts, NW_VERDICT_dropped_fragment) +
+						     both(counts, NW_VERDICT_dropped_fragment_overlap)},
+		  {"ipv4_ttl_exceeded", both(counts, NW_VERDICT_dropped_ttl)}}},
 		{"dns", dns_stats(deps_.dns ? deps_.dns->counts() : names::Counts())},
 		{"tls",
 		 {{"allow", poller ? poller->allowed_names() : 0},
@@ -388,26 +375,22 @@ Result<std::string> NodeReports::audit_findings(const api::FindingFilter &filter
 {
 	if (filter.is_fresh)
 		(void)deps_.observer->flush(); // The collector's next flush logs a fault.
-	const auto findings = deps_.observer->findings({.policy_ids = filter.policy_ids,
-							.types = filter.types,
-							.source_groups = filter.source_groups,
-							.since_s = filter.since_s,
-							.until_s = filter.until_s,
-							.limit = filter.limit,
-							.sources = filter.sources,
-							.names = filter.names,
-							.ports = filter.ports});
-	if (!findings)
-		return tl::unexpected(findings.error());
-	return observe::to_json(*findings);
+	const auto findings = NW_TRY(deps_.observer->findings({.policy_ids = filter.policy_ids,
+							       .types = filter.types,
+							       .source_groups = filter.source_groups,
+							       .since_s = filter.since_s,
+							       .until_s = filter.until_s,
+							       .limit = filter.limit,
+							       .sources = filter.sources,
+							       .names = filter.names,
+							       .ports = filter.ports}));
+	return observe::to_json(findings);
 }
 
 Result<std::string> NodeReports::policy_telemetry()
 {
-	const auto hits = deps_.observer->telemetry();
-	if (!hits)
-		return tl::unexpected(hits.error());
-	return observe::to_json(*hits);
+	const auto hits = NW_TRY(deps_.observer->telemetry());
+	return observe::to_json(hits);
 }
 
 Result<std::string> NodeReports::sysdump()

@@ -155,9 +155,10 @@ Result<Proposal> write_rules(const std::string &source, const Evaluator &current
 
 Result<std::string> expanded_yaml(const std::string &document, model::Action default_policy)
 {
-	return policy::accept(document, policy::syntax_of(document),
-			      {.default_if_absent = default_policy, .writer = policy::Writer::record})
-		.and_then([](const policy::Accepted &accepted) { return policy::to_yaml(accepted.stored); });
+	const auto accepted = NW_TRY(
+		policy::accept(document, policy::syntax_of(document),
+			       {.default_if_absent = default_policy, .writer = policy::Writer::record}));
+	return policy::to_yaml(accepted.stored);
 }
 
 Result<Proposal> write_proposal(const std::string &source, const Evaluator &current, Plan &plan,

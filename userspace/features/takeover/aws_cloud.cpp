@@ -141,9 +141,7 @@ CloudResult<std::string> AwsCloud::interface_for(const HostPorts &ports, std::si
 
 CloudResult<aws::Ec2Request> AwsCloud::request_for(const HostPorts &ports, std::size_t index)
 {
-	const auto interface = interface_for(ports, index);
-	if (!interface)
-		return tl::unexpected(interface.error());
+	const auto interface = NW_TRY(interface_for(ports, index));
 	if (kind_of(index) == Kind::route) {
 		const auto &[table, destination] = config_.routes[index];
 		return aws::Ec2Request{
@@ -151,13 +149,13 @@ CloudResult<aws::Ec2Request> AwsCloud::request_for(const HostPorts &ports, std::
 			{{"RouteTableId", table},
 			 {destination.address.is_ipv4() ? "DestinationCidrBlock" : "DestinationIpv6CidrBlock",
 			  format_network(destination)},
-			 {"NetworkInterfaceId", *interface}},
+			 {"NetworkInterfaceId", interface}},
 			call_timeout};
 	}
 	if (kind_of(index) == Kind::floating_address)
 		return aws::Ec2Request{
 			"AssignPrivateIpAddresses",
-			{{"NetworkInterfaceId", *interface},
+			{{"NetworkInterfaceId", interface},
 			 {"PrivateIpAddress.1", format_address(floating_[index - config_.routes.size()])},
 			 {"AllowReassignment", "true"}},
 			call_timeout};
@@ -165,7 +163,7 @@ CloudResult<aws::Ec2Request> AwsCloud::request_for(const HostPorts &ports, std::
 		return tl::unexpected(CloudError{"this node has no SNAT address yet", "NoPort", true});
 	return aws::Ec2Request{"AssociateAddress",
 			       {{"AllocationId", config_.elastic_address},
-				{"NetworkInterfaceId", *interface},
+				{"NetworkInterfaceId", interface},
 				{"PrivateIpAddress", format_address(ports.snat_address)},
 				{"AllowReassociation", "true"}},
 			       call_timeout};
@@ -173,11 +171,9 @@ CloudResult<aws::Ec2Request> AwsCloud::request_for(const HostPorts &ports, std::
 
 CloudResult<std::string> AwsCloud::claim_one(const HostPorts &ports, std::size_t index)
 {
-	return request_for(ports, index)
-		.and_then([&](const aws::Ec2Request &request) {
-			return aws::call_ec2(client_, request).map_error(cloud_error_of);
-		})
-		.and_then([&](const aws::XmlElement &) { return interface_for(ports, index); });
+	const auto request = NW_TRY(request_for(ports, index));
+	NW_TRY(aws::call_ec2(client_, request).map_error(cloud_error_of));
+	return interface_for(ports, index);
 }
 
 // A primary address can have a public address of its own. If a route arrived before the elastic address, the
@@ -221,25 +217,22 @@ AwsCloud::Observations AwsCloud::observe_routes(const HostPorts &ports)
 CloudResult<Observation> AwsCloud::observe_floating(const HostPorts &ports, std::size_t index)
 {
 	const Address &address = floating_[index - config_.routes.size()];
-	return interface_for(ports, index).and_then([&](const std::string &own) {
-		return client_.metadata()
-			.read(metadata_path(ports.floating_macs.at(address), "local-ipv4s"))
-			.map_error(metadata_error_of)
-			.map([&](const std::string &lines) {
-				const bool is_listed = text('\n', lines, '\n')
-							       .find(text('\n', format_address(address),
-									  '\n')) != std::string::npos;
-				return is_listed ? Observation{Location::here, own}
-						 : Observation{Location::elsewhere};
-			});
-	});
+	const auto own = NW_TRY(interface_for(ports, index));
+	return client_.metadata()
+		.read(metadata_path(ports.floating_macs.at(address), "local-ipv4s"))
+		.map_error(metadata_error_of)
+		.map([&](const std::string &lines) {
+			const bool is_listed =
+				text('\n', lines, '\n').find(text('\n', format_address(address), '\n')) !=
+				std::string::npos;
+			return is_listed ? Observation{Location::here, own}
+					 : Observation{Location::elsewhere};
+		});
 }
 
 CloudResult<Observation> AwsCloud::observe_elastic(const HostPorts &ports, std::size_t index)
 {
-	const auto own = interface_for(ports, index);
-	if (!own)
-		return tl::unexpected(own.error());
+	const auto own = NW_TRY(interface_for(ports, index));
 	const auto response = aws::call_ec2(
 		client_, {"DescribeAddresses", {{"AllocationId.1", config_.elastic_address}}, call_timeout});
 	if (!response && response.error().failure != aws::Ec2Failure::not_found)
@@ -249,7 +242,7 @@ CloudResult<Observation> AwsCloud::observe_elastic(const HostPorts &ports, std::
 	const aws::XmlElement &address = response->items("addressesSet").front();
 	const std::string target = printable_id(address.text_of("networkInterfaceId")),
 			  private_address = address.text_of("privateIpAddress");
-	if (target != *own)
+	if (target != own)
 		return Observation{target.empty() ? Location::foreign : Location::elsewhere, target};
 	if (private_address.empty() || private_address == format_address(ports.snat_address))
 		return Observation{Location::here, target};

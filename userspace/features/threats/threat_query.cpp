@@ -100,20 +100,18 @@ bool Silences::covers(std::string_view indicator, bool is_hostname) const
 
 Result<ThreatQuery> stored_threat_query(const state::Store &store)
 {
-	return read_threat_intel(store).and_then([&](const ThreatIntel &settings) {
-		return store.get(records::key::threat_silences)
-			.map([&](const std::optional<state::Record> &silences) {
-				return ThreatQuery{.threshold = settings.alert_threshold,
-						   .silences = Silences(silences ? silences->value : "")};
-			});
-	});
+	const auto settings = NW_TRY(read_threat_intel(store));
+	return store.get(records::key::threat_silences)
+		.map([&](const std::optional<state::Record> &silences) {
+			return ThreatQuery{.threshold = settings.alert_threshold,
+					   .silences = Silences(silences ? silences->value : "")};
+		});
 }
 
 Result<ThreatQuery> threat_query(const state::Store &store, const Call &call)
 {
-	return stored_threat_query(store).and_then([&](ThreatQuery &&query) {
-		return read_parameters(call, query).map([&] { return std::move(query); });
-	});
+	auto query = NW_TRY(stored_threat_query(store));
+	return read_parameters(call, query).map([&] { return query; });
 }
 
 } // namespace neuwerk::api

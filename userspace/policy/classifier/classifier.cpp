@@ -111,11 +111,9 @@ namespace {
 Result<Classifier> compile_with(decltype(compile_diagram) &compiler, Entries entries, Budget budget,
 				Work &work)
 {
-	auto aliases =
-		entries.aliases.empty() ? Classifier() : compile_aliases(entries.aliases, budget, work);
-	if (!aliases)
-		return aliases;
-	const std::size_t range_nodes = node_count_of(entries.families) + aliases->nodes.size();
+	auto aliases = NW_TRY(entries.aliases.empty() ? Classifier()
+						      : compile_aliases(entries.aliases, budget, work));
+	const std::size_t range_nodes = node_count_of(entries.families) + aliases.nodes.size();
 	const auto too_many = fail(ErrorKind::resource_exhausted, text("more than ", budget.nodes, " nodes"),
 				   ErrorCause::too_many_nodes);
 	if (range_nodes > budget.nodes)
@@ -125,7 +123,7 @@ Result<Classifier> compile_with(decltype(compile_diagram) &compiler, Entries ent
 	if (!classifier) // its error has only the nodes that the ranges left
 		return classifier.error().cause == ErrorCause::too_many_nodes ? too_many : classifier;
 	if (range_nodes != 0)
-		add_families(entries.families, *aliases, *classifier);
+		add_families(entries.families, aliases, *classifier);
 	classifier->entries = std::move(entries);
 	return classifier;
 }

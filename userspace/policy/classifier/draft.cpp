@@ -36,10 +36,8 @@ public:
 		Diagram diagram(budget);
 		const std::array roots = {add_entries(edits_of(NW_PASS_FIRST), diagram, work),
 					  add_entries(edits_of(NW_PASS_AUDIT), diagram, work)};
-		auto edits = tables_of(diagram, 0, work);
-		if (!edits)
-			return edits;
-		const std::size_t node_count = base_.nodes.size() + edits->nodes.size();
+		auto edits = NW_TRY(tables_of(diagram, 0, work));
+		const std::size_t node_count = base_.nodes.size() + edits.nodes.size();
 		const std::size_t rest_count = base_.decisions.size() - orders_.size();
 		if (node_count > budget.nodes ||
 		    draft_.size() + rest_count >= std::min<std::size_t>(budget.decisions, NW_ORDER_NONE))
@@ -55,7 +53,7 @@ public:
 			renumber_trees();
 		renumber_rest();
 		if (!edited_.empty())
-			append(*edits, roots);
+			append(edits, roots);
 		std::memcpy(out_.nodes.data(), &head_, sizeof head_);
 		return std::move(out_);
 	}

@@ -64,18 +64,16 @@ public:
 		Diagram diagram(budget_, std::move(nodes), decisions_of(all_.entries));
 		for (const nw_pass pass : {NW_PASS_FIRST, NW_PASS_AUDIT})
 			add_rest(pass, diagram);
-		auto tables = tables_of(diagram, NW_REF_FOREST, work_);
-		if (!tables)
-			return tables;
+		auto tables = NW_TRY(tables_of(diagram, NW_REF_FOREST, work_));
 		for (const Words &roots : roots_) // This comes last, to spare a rejected policy its cost.
 			mark_needed_trees(roots, words_);
-		std::memcpy(tables->nodes.data(), words_.data(), words_.size() * sizeof words_[0]);
-		std::memcpy(tables->nodes.data(), &head_, sizeof head_);
-		notes_.end_of_rest = tables->nodes.size();
+		std::memcpy(tables.nodes.data(), words_.data(), words_.size() * sizeof words_[0]);
+		std::memcpy(tables.nodes.data(), &head_, sizeof head_);
+		notes_.end_of_rest = tables.nodes.size();
 		std::ranges::sort(notes_.hidings);
 		notes_.is_tight =
-			work_.is_half_spent() || tables->nodes.size() > std::size_t{budget_.nodes} / 16 * 15;
-		tables->notes = notes_;
+			work_.is_half_spent() || tables.nodes.size() > std::size_t{budget_.nodes} / 16 * 15;
+		tables.notes = notes_;
 		return tables;
 	}
 

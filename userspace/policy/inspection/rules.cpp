@@ -12,12 +12,10 @@ namespace neuwerk::inspection {
 
 Result<std::shared_ptr<const Rules>> Rules::of_image(std::string_view image, TrustAnchors system)
 {
-	const auto policy = policy::read_tls_image(image);
-	if (!policy)
-		return tl::unexpected(policy.error());
+	const auto policy = NW_TRY(policy::read_tls_image(image));
 	auto rules = std::make_shared<Rules>();
 	const Rule defaults{.anchors = std::move(system)};
-	for (const model::SourceGroup &written : policy->source_groups) {
+	for (const model::SourceGroup &written : policy.source_groups) {
 		Group &group = rules->groups_.emplace_back(Group{written.id, {}});
 		for (const model::Rule &each : written.rules) {
 			Rule rule{each.id, each.action == model::Action::deny,
@@ -29,7 +27,7 @@ Result<std::shared_ptr<const Rules>> Rules::of_image(std::string_view image, Tru
 			group.rules.emplace_back(each.priority, std::make_shared<Rule>(std::move(rule)));
 		}
 	}
-	rules->injections_ = policy->injections;
+	rules->injections_ = policy.injections;
 	std::erase_if(rules->injections_, [](const model::InjectionRule &rule) { return rule.is_disabled; });
 	return rules;
 }

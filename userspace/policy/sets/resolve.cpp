@@ -54,9 +54,7 @@ public:
 	{
 		if (std::exchange(group.is_disabled, false))
 			group.sources = {};
-		if (auto added = add_sources(std::exchange(group.sources.sets, {}), group.sources.prefixes);
-		    !added)
-			return added;
+		NW_TRY(add_sources(std::exchange(group.sources.sets, {}), group.sources.prefixes));
 		if (group.denies_threats ||
 		    std::ranges::any_of(group.rules, [](const auto &rule) { return uses_sets(rule); }))
 			resolve_rules(group);
@@ -69,8 +67,7 @@ public:
 
 	Result<> resolve(model::InboundRule &rule)
 	{
-		if (auto added = add_sources(std::exchange(rule.source_sets, {}), rule.sources); !added)
-			return added;
+		NW_TRY(add_sources(std::exchange(rule.source_sets, {}), rule.sources));
 		if (has_expired(std::exchange(rule.expires_s, model::never_s)))
 			rule.sources.clear();
 		if (expanded_count_ <= expanded_limit_count)
@@ -132,8 +129,7 @@ private:
 		const Content content = content_of(ids);
 		std::ranges::copy(content.networks, std::back_inserter(networks));
 		for (const std::string &name : content.feeds)
-			if (auto added = add_source_feed(name, networks); !added)
-				return added;
+			NW_TRY(add_source_feed(name, networks));
 		return {};
 	}
 
@@ -312,11 +308,9 @@ Result<Resolved> resolve(const model::Policy &written, const SetBindings &bindin
 			out.policy.asks_packet_order |= !rule.match.hosts.empty();
 	Resolver resolver(bindings, out);
 	for (model::SourceGroup &group : out.policy.source_groups)
-		if (auto resolved = resolver.resolve(group); !resolved)
-			return tl::unexpected(resolved.error());
+		NW_TRY(resolver.resolve(group));
 	for (model::InboundRule &rule : out.policy.inbound)
-		if (auto resolved = resolver.resolve(rule); !resolved)
-			return tl::unexpected(resolved.error());
+		NW_TRY(resolver.resolve(rule));
 	return add_aliases(bindings.members, special_sources, out).map([&] { return std::move(out); });
 }
 

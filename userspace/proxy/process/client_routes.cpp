@@ -37,25 +37,23 @@ Result<routing::ForwardedRoute> ClientRoutes::route_of(const model::Packet &pack
 
 Result<Egress> ClientRoutes::egress_of(const model::Packet &packet, bool is_parent)
 {
-	const auto route = route_of(packet, is_parent);
-	if (!route)
-		return tl::unexpected(route.error());
+	const auto route = NW_TRY(route_of(packet, is_parent));
 	const bool goes_inside = !is_parent && is_internal(packet.destination);
-	const nw_port *port = port_of(route->hop.ifindex);
+	const nw_port *port = port_of(route.hop.ifindex);
 	if (!port || port->side == (goes_inside ? NW_SIDE_OUTSIDE : NW_SIDE_INSIDE)) {
 		if (is_parent)
 			return Egress();
 		return fail(ErrorKind::unavailable,
 			    text("no route leads to ", format_address(packet.destination), " through an ",
 				 goes_inside ? "inside" : "outside", " port",
-				 route->rule ? ": see the routing rule " + netlink::format_rule(*route->rule)
-					     : ""));
+				 route.rule ? ": see the routing rule " + netlink::format_rule(*route.rule)
+					    : ""));
 	}
-	Egress egress{.ifindex = port->ifindex, .table_mark = route->table_mark};
+	Egress egress{.ifindex = port->ifindex, .table_mark = route.table_mark};
 	egress.is_untranslated = !is_parent && may_keep_source(packet, *port, goes_inside);
 	if (goes_inside || !packet.destination.is_ipv4() || memory_.config->snat_mode == NW_SNAT_NONE)
 		return egress;
-	return source_of(packet, *port, route->hop).map([&](const std::optional<Address> &source) {
+	return source_of(packet, *port, route.hop).map([&](const std::optional<Address> &source) {
 		egress.source = source;
 		return egress;
 	});
@@ -86,12 +84,10 @@ Result<std::optional<Address>> ClientRoutes::source_of(const model::Packet &pack
 	if (!index)
 		return fail(ErrorKind::unavailable, "no SNAT address is available");
 	if (config.externals_by_next_hop >> *index & 1) {
-		const auto addresses = netlink::list_addresses(uplink.ifindex, AF_INET);
-		if (!addresses)
-			return tl::unexpected(addresses.error());
+		const auto addresses = NW_TRY(netlink::list_addresses(uplink.ifindex, AF_INET));
 		index = dataplane::external_for_next_hop(
 			config, *index,
-			netlink::masquerade_address(*addresses, hop.ipv4_neighbour(packet.destination)));
+			netlink::masquerade_address(addresses, hop.ipv4_neighbour(packet.destination)));
 	}
 	return model::from_abi(config.external[*index]);
 }

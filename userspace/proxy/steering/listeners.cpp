@@ -62,19 +62,15 @@ Result<std::vector<Fd>> listen_twice(const std::string &what,
 
 Result<std::vector<Fd>> listen_transparently(const std::string &bpffs, nw_listener_slot slot)
 {
-	const auto map = dataplane::Map::open(bpffs + "/proxy_listeners");
-	if (!map)
-		return tl::unexpected(map.error());
-	auto listeners = listen_twice("transparent socket", [](const Fd &listener, bool is_ipv6) {
+	const auto map = NW_TRY(dataplane::Map::open(bpffs + "/proxy_listeners"));
+	auto listeners = NW_TRY(listen_twice("transparent socket", [](const Fd &listener, bool is_ipv6) {
 		return (is_ipv6 ? enable(listener, SOL_IPV6, IPV6_TRANSPARENT)
 				: enable(listener, SOL_IP, IP_TRANSPARENT)) &&
 		       bind_to(listener, is_ipv6, true, 0);
-	});
-	if (!listeners)
-		return listeners;
-	for (std::uint32_t key = slot; const Fd &listener : *listeners) {
+	}));
+	for (std::uint32_t key = slot; const Fd &listener : listeners) {
 		const auto value = static_cast<std::uint64_t>(listener.get());
-		if (bpf_map_update_elem(map->fd(), &key, &value, BPF_ANY) != 0)
+		if (bpf_map_update_elem(map.fd(), &key, &value, BPF_ANY) != 0)
 			return tl::unexpected(system_error("write", bpffs + "/proxy_listeners", errno));
 		key++;
 	}

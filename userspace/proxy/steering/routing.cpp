@@ -73,9 +73,7 @@ Result<std::vector<RoutingRule>> list_rules(std::uint8_t family)
 
 Result<> route_family(std::uint8_t family, std::span<const std::string> interfaces)
 {
-	auto present = list_rules(family);
-	if (!present)
-		return tl::unexpected(present.error());
+	auto present = NW_TRY(list_rules(family));
 	const std::uint8_t icmp =
 		family == AF_INET ? std::uint8_t{IPPROTO_ICMP} : std::uint8_t{IPPROTO_ICMPV6};
 	std::vector<RoutingRule> wanted;
@@ -84,15 +82,15 @@ Result<> route_family(std::uint8_t family, std::span<const std::string> interfac
 	Result<bool> changed = false;
 	// The TCP rule of an interface is added first and removed last. Otherwise, the routing check would
 	// report an interface that has only its ICMP rule.
-	std::ranges::stable_partition(*present,
+	std::ranges::stable_partition(present,
 				      [&](const RoutingRule &rule) { return rule.protocol == icmp; });
-	for (const RoutingRule &rule : *present)
+	for (const RoutingRule &rule : present)
 		if (changed && std::ranges::count(wanted, rule) == 0)
 			changed = change_rule(family, rule, false);
-	if (changed && !(wanted.empty() && present->empty()))
+	if (changed && !(wanted.empty() && present.empty()))
 		changed = change_route(family, !wanted.empty());
 	for (const RoutingRule &rule : wanted)
-		if (changed && std::ranges::count(*present, rule) == 0)
+		if (changed && std::ranges::count(present, rule) == 0)
 			changed = change_rule(family, rule, true);
 	return changed.map([](bool) {});
 }
@@ -101,7 +99,8 @@ Result<> route_family(std::uint8_t family, std::span<const std::string> interfac
 
 Result<> route_locally(const SteeredPorts &ports)
 {
-	return route_family(AF_INET, ports.ipv4).and_then([&] { return route_family(AF_INET6, ports.ipv6); });
+	NW_TRY(route_family(AF_INET, ports.ipv4));
+	return route_family(AF_INET6, ports.ipv6);
 }
 
 } // namespace neuwerk::steering

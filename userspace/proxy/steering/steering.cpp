@@ -89,14 +89,12 @@ Result<> Steering::attach()
 		return {};
 	if (!pinned)
 		set_steering(config_, false);
-	const auto program = load_program(bpffs_);
-	if (!program)
-		return tl::unexpected(program.error());
-	if (pinned && bpf_link_update(pinned.get(), program->get(), nullptr) != 0)
+	const auto program = NW_TRY(load_program(bpffs_));
+	if (pinned && bpf_link_update(pinned.get(), program.get(), nullptr) != 0)
 		return bpf_failure("replace the sk_lookup program");
 	if (!pinned) {
 		const Fd network(::open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC));
-		const Fd link(bpf_link_create(program->get(), network.get(), BPF_SK_LOOKUP, nullptr));
+		const Fd link(bpf_link_create(program.get(), network.get(), BPF_SK_LOOKUP, nullptr));
 		if (!link)
 			return bpf_failure("attach the sk_lookup program");
 		unlink(link_path(bpffs_).c_str());
@@ -114,9 +112,10 @@ Result<> Steering::install(const SteeredPorts &ports, std::span<const Endpoint> 
 		config_.as<nw_proxy_config>()->dns_listener[i] = {model::to_abi(listener.address),
 								  listener.port, 0};
 	}
-	return attach().and_then([&] { return route_locally(ports); }).map([&] {
-		set_steering(config_, true);
-	});
+	NW_TRY(attach());
+	NW_TRY(route_locally(ports));
+	set_steering(config_, true);
+	return {};
 }
 
 Result<> Steering::remove()
@@ -134,8 +133,7 @@ Result<> uninstall(const std::string &bpffs)
 {
 	if (const auto config = Map::open(bpffs + "/proxy_config", sizeof(nw_proxy_config)))
 		set_steering(*config, false);
-	if (auto removed = route_locally({}); !removed)
-		return removed;
+	NW_TRY(route_locally({}));
 	if (const Fd link = attached_link(bpffs); link && bpf_link_detach(link.get()) != 0)
 		return bpf_failure("detach the sk_lookup program");
 	// Only a BPF object is unlinked, so a wrong paths.bpffs deletes no ordinary file.

@@ -72,11 +72,9 @@ std::string StartHistory::encode() const
 
 Result<StartHistory> StartHistory::decode(std::string_view bytes)
 {
-	const auto table = read_table(bytes, start_history_title, 2);
-	if (!table)
-		return tl::unexpected(table.error());
+	const auto table = NW_TRY(read_table(bytes, start_history_title, 2));
 	StartHistory lives;
-	for (const auto &row : *table) {
+	for (const auto &row : table) {
 		const StartId life{row[0], row[1]};
 		if (life.number == 0 ||
 		    (!lives.start_history_.empty() && life.number != lives.newest().number + 1))
@@ -129,11 +127,9 @@ std::string PeerStates::encode() const
 
 Result<PeerStates> PeerStates::decode(std::string_view bytes)
 {
-	const auto table = read_table(bytes, peer_states_title, 5);
-	if (!table)
-		return tl::unexpected(table.error());
+	const auto table = NW_TRY(read_table(bytes, peer_states_title, 5));
 	PeerStates peer_states;
-	for (const auto &row : *table)
+	for (const auto &row : table)
 		if (peer_states.peer_states_.size() < limit_count)
 			peer_states.peer_states_[row[0]] = {{row[1], row[2]}, row[3], row[4]};
 	return peer_states;

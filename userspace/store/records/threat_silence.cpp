@@ -83,17 +83,14 @@ Result<Silence> read_silence(std::string_view body)
 	fields.optional("indicator_type", indicator_type, {"hostname", "ip"});
 	fields.required("value", silence.value);
 	fields.optional("reason", silence.reason);
-	if (const auto read = fields.result(); !read)
-		return tl::unexpected(read.error());
+	NW_TRY(fields.result());
 	if (!indicator_type.empty())
 		silence.indicator_type = indicator_type;
 	if (silence.reason)
 		silence.reason = std::string(trimmed(*silence.reason));
 	if (silence.reason && silence.reason->empty())
 		silence.reason.reset();
-	const auto normalised = silence.kind == "exact" ? normalise_exact(silence) : normalise_regex(silence);
-	if (!normalised)
-		return tl::unexpected(normalised.error());
+	NW_TRY(silence.kind == "exact" ? normalise_exact(silence) : normalise_regex(silence));
 	return silence;
 }
 
@@ -115,11 +112,9 @@ std::string json_of(const Silence &silence)
 
 Result<std::string> append_silence(const std::optional<std::string> &list, std::string_view entry)
 {
-	auto tree = tree_of(list);
-	if (!tree)
-		return tl::unexpected(tree.error());
-	tree->at("items").get_array().push_back(json::parse(entry));
-	std::string longer = json::serialize(*tree);
+	auto tree = NW_TRY(tree_of(list));
+	tree.at("items").get_array().push_back(json::parse(entry));
+	std::string longer = json::serialize(tree);
 	if (longer.size() > silences_limit_bytes)
 		return fail(ErrorKind::resource_exhausted,
 			    text("threat silences: the list would exceed ", silences_limit_bytes,
@@ -129,15 +124,13 @@ Result<std::string> append_silence(const std::optional<std::string> &list, std::
 
 Result<std::string> erase_silence(const std::optional<std::string> &list, std::string_view id)
 {
-	auto tree = tree_of(list);
-	if (!tree)
-		return tl::unexpected(tree.error());
-	json::array &items = tree->at("items").get_array();
+	auto tree = NW_TRY(tree_of(list));
+	json::array &items = tree.at("items").get_array();
 	for (auto item = items.begin(); item != items.end(); ++item) {
 		const json::object *entry = item->if_object();
 		if (entry && json_fields::text_member(*entry, "id") == id) {
 			items.erase(item);
-			return json::serialize(*tree);
+			return json::serialize(tree);
 		}
 	}
 	return fail(ErrorKind::not_found, "threat silence not found");

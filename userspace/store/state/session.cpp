@@ -31,10 +31,8 @@ Result<Index> Transaction::commit(std::vector<Operation> more)
 
 Result<std::uint64_t> Transaction::revision_of(const std::string &key) const
 {
-	const auto record = get(key);
-	if (!record)
-		return tl::unexpected(record.error());
-	return *record ? (*record)->revision : 0;
+	const auto record = NW_TRY(get(key));
+	return record ? record->revision : 0;
 }
 
 // Like apply, this checks all requirements before it makes any change. For a key that the transaction has
@@ -48,22 +46,18 @@ Result<Index> Transaction::write(std::vector<Operation> operations)
 				    text("write: ", operation.key, ": a collection cannot wait for others"));
 		if (operation.kind != Operation::Kind::require_revision)
 			continue;
-		const auto found = revision_of(operation.key);
-		if (!found)
-			return tl::unexpected(found.error());
-		if (*found != operation.revision)
-			return tl::unexpected(changed_meanwhile(operation.key, operation.revision, *found));
+		const auto found = NW_TRY(revision_of(operation.key));
+		if (found != operation.revision)
+			return tl::unexpected(changed_meanwhile(operation.key, operation.revision, found));
 		if (!written_.contains(operation.key))
 			added.push_back(operation);
 	}
 	for (Operation &operation : operations) {
 		if (operation.kind == Operation::Kind::require_revision)
 			continue;
-		const auto found = revision_of(operation.key);
-		if (!found)
-			return tl::unexpected(found.error());
+		const auto found = NW_TRY(revision_of(operation.key));
 		if (operation.kind == Operation::Kind::put)
-			written_[operation.key] = {operation.value, *found + 1};
+			written_[operation.key] = {operation.value, found + 1};
 		else
 			written_[operation.key] = {std::nullopt, 0};
 		added.push_back(std::move(operation));
@@ -92,20 +86,18 @@ Result<std::optional<Record>> Transaction::get(std::string_view key) const
 
 Result<std::vector<Record>> Transaction::list(std::string_view prefix) const
 {
-	auto records = store_.list(prefix);
-	if (!records)
-		return records;
+	auto records = NW_TRY(store_.list(prefix));
 	for (auto written = written_.lower_bound(prefix);
 	     written != written_.end() && written->first.starts_with(prefix); ++written) {
-		const auto at = std::ranges::lower_bound(*records, written->first, {}, &Record::key);
-		const bool is_there = at != records->end() && at->key == written->first;
+		const auto at = std::ranges::lower_bound(records, written->first, {}, &Record::key);
+		const bool is_there = at != records.end() && at->key == written->first;
 		auto record = record_of(written->first, written->second);
 		if (record && is_there)
 			*at = std::move(*record);
 		else if (record)
-			records->insert(at, std::move(*record));
+			records.insert(at, std::move(*record));
 		else if (is_there)
-			records->erase(at);
+			records.erase(at);
 	}
 	return records;
 }

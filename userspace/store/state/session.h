@@ -79,11 +79,9 @@ template <typename Attempt>
 	-> Result<typename std::invoke_result_t<Attempt>::value_type::value_type>
 {
 	for (int tried = 0; tried < attempt_limit_count; tried++) {
-		auto answer = attempt();
-		if (!answer)
-			return tl::unexpected(std::move(answer.error()));
-		if (*answer)
-			return std::move(**answer);
+		auto answer = NW_TRY(attempt());
+		if (answer)
+			return std::move(*answer);
 	}
 	return fail(ErrorKind::conflict,
 		    text(what, ": others changed it ", attempt_limit_count, " times meanwhile: try again"));

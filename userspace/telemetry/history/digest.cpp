@@ -153,8 +153,7 @@ Result<std::optional<Digest>> read_digest(Database &database, const Filter &peri
 	for (Position before = cursor ? cursor->before : period.before; client && *client;
 	     before = period.before) {
 		summer.start_client();
-		if (const auto done = database.scan({*client, period.since_ms, before}, take); !done)
-			return tl::unexpected(done.error());
+		NW_TRY(database.scan({*client, period.since_ms, before}, take));
 		if (!digest.token.empty() ||
 		    !goes_on(**client, {})) // Many clients can have no record in the period.
 			return std::move(digest);

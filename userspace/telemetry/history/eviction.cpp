@@ -34,18 +34,16 @@ std::int64_t level_of(const std::vector<Share> &shares, std::int64_t evicted_cou
 
 Result<> cut_to(storage::Database &database, std::vector<Share> &shares, std::int64_t level)
 {
-	auto erase =
+	auto erase = NW_TRY(
 		database.prepare("DELETE FROM records WHERE client = ?1 AND (time_ms, id) IN (SELECT "
-				 "time_ms, id FROM records WHERE client = ?1 ORDER BY time_ms LIMIT ?2)");
-	if (!erase)
-		return tl::unexpected(erase.error());
+				 "time_ms, id FROM records WHERE client = ?1 ORDER BY time_ms LIMIT ?2)"));
 	std::erase_if(shares, [&](const Share &share) { return share.count <= level; });
 	Result<> done;
 	const auto erase_some = [&] {
 		for (std::int64_t room = transaction_row_count; done && room > 0 && !shares.empty();) {
 			Share &share = shares.back();
 			const std::int64_t count = std::min(room, share.count - level);
-			done = erase->bind(1, share.client).bind(2, count).run();
+			done = erase.bind(1, share.client).bind(2, count).run();
 			room -= count;
 			share.count -= count;
 			if (share.count == level)
@@ -75,18 +73,15 @@ Result<> evict(storage::Database &database, std::int64_t now_ms)
 		shares.push_back({std::string(row.bytes(0)), row.integer(1)});
 		return true;
 	};
-	return for_each_row(
-		       database.prepare(text("SELECT sum(records), sum(records) FILTER (WHERE ", is_new,
-					     "), max(records) FILTER (WHERE NOT ", is_new, ") FROM clients")),
-		       read_totals)
-		.and_then([&] {
-			return for_each_row(
-				database.prepare(text("SELECT address, records FROM clients WHERE ",
-						      takes_only_new ? is_new : "true",
-						      " ORDER BY records DESC, last_ms LIMIT ", count)),
-				read_share);
-		})
-		.and_then([&] { return cut_to(database, shares, level_of(shares, count)); });
+	NW_TRY(for_each_row(
+		database.prepare(text("SELECT sum(records), sum(records) FILTER (WHERE ", is_new,
+				      "), max(records) FILTER (WHERE NOT ", is_new, ") FROM clients")),
+		read_totals));
+	NW_TRY(for_each_row(database.prepare(text("SELECT address, records FROM clients WHERE ",
+						  takes_only_new ? is_new : "true",
+						  " ORDER BY records DESC, last_ms LIMIT ", count)),
+			    read_share));
+	return cut_to(database, shares, level_of(shares, count));
 }
 
 } // namespace neuwerk::history

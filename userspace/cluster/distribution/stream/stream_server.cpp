@@ -189,8 +189,7 @@ private:
 Result<std::unique_ptr<StreamServer>> StreamServer::open(const Endpoint &bind, const TlsPaths &tls,
 							 Distributor &distributor)
 {
-	if (const auto identity = read_identity(tls); !identity)
-		return tl::unexpected(identity.error());
+	NW_TRY(read_identity(tls));
 	allow_all_descriptors();
 	auto server = std::make_unique<GrpcStreamServer>(bind, tls, distributor);
 	if (server->port() == 0)

@@ -231,10 +231,8 @@ Result<std::unique_ptr<Service>> Service::start(Settings settings, const Sockets
 				 .limit_count = 2 * member_limit_count,
 				 .limit_bytes = 1 << 20});
 	TransportDirectory targets(sockets, settings);
-	auto fabric = Fabric::start(std::move(settings), *loop, listener);
-	if (!fabric)
-		return tl::unexpected(fabric.error());
-	loop->start(std::move(*fabric), std::move(targets));
+	auto fabric = NW_TRY(Fabric::start(std::move(settings), *loop, listener));
+	loop->start(std::move(fabric), std::move(targets));
 	return std::unique_ptr<Service>(new Service(std::move(loop)));
 }
 

@@ -84,12 +84,10 @@ struct ForwardingPeer {
 	}
 	[[nodiscard]] Result<std::string> authorise(const std::string &pem) const
 	{
-		const auto facts = crypto::certificate_facts(pem);
-		if (!facts)
-			return tl::unexpected(facts.error());
+		const auto facts = NW_TRY(crypto::certificate_facts(pem));
 		if (!may)
 			return fail(ErrorKind::forbidden, "peer certificate: revoked");
-		return subject_of(*facts)->node_id;
+		return subject_of(facts)->node_id;
 	}
 
 	[[nodiscard]] Result<ForwardedReply> pass(const ForwardedRequest &request,

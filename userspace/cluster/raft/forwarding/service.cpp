@@ -185,8 +185,7 @@ Result<ForwardedRequest> ForwardingService::receive(grpc::ServerContext &context
 				 forwarding_memory_bytes, " bytes already"));
 	ForwardedRequest request = request_of(piece.head());
 	for (;;) {
-		if (auto appended = append_chunk(request.body, piece.data(), body_bytes); !appended)
-			return tl::unexpected(appended.error());
+		NW_TRY(append_chunk(request.body, piece.data(), body_bytes));
 		if (request.body.size() == body_bytes)
 			return request;
 		if (!pieces.Read(&piece))

@@ -37,10 +37,8 @@ void put_snapshot(const consensus::SnapshotInfo &from, v1::RaftSnapshot &to)
 
 Result<consensus::SnapshotInfo> snapshot_of(v1::RaftSnapshot &from)
 {
-	auto configuration = consensus::decode_configuration(from.configuration());
-	if (!configuration)
-		return tl::unexpected(std::move(configuration.error()));
-	return consensus::SnapshotInfo{from.index(), from.term(), std::move(*configuration),
+	auto configuration = NW_TRY(consensus::decode_configuration(from.configuration()));
+	return consensus::SnapshotInfo{from.index(), from.term(), std::move(configuration),
 				       std::move(*from.mutable_token())};
 }
 
@@ -104,10 +102,7 @@ Result<Message> decode_message(std::string_view bytes)
 					   std::move(*entry.mutable_data())});
 	}
 	if (wire.has_snapshot()) {
-		auto snapshot = snapshot_of(*wire.mutable_snapshot());
-		if (!snapshot)
-			return tl::unexpected(std::move(snapshot.error()));
-		message.snapshot = std::move(*snapshot);
+		message.snapshot = NW_TRY(snapshot_of(*wire.mutable_snapshot()));
 	}
 	return message;
 }

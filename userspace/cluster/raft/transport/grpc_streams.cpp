@@ -498,11 +498,9 @@ Result<std::unique_ptr<Listener>> Listener::open(Endpoint bind, bool is_first, c
 		return fail(ErrorKind::internal,
 			    "cluster listener: allow_only_tls_1_3() was not called before it");
 	if (is_first)
-		if (auto free = check_address_is_free(bind); !free)
-			return tl::unexpected(std::move(free.error()));
+		NW_TRY(check_address_is_free(bind));
 	auto listener = std::make_unique<GrpcListener>(inbound, options.services);
-	if (auto started = listener->start(bind, identity, options.limits.idle_connection); !started)
-		return tl::unexpected(std::move(started.error()));
+	NW_TRY(listener->start(bind, identity, options.limits.idle_connection));
 	return listener;
 }
 

@@ -36,21 +36,16 @@ void InboundSnapshot::arrived(v1::ImageChunk &chunk)
 
 Result<> InboundSnapshot::take_head(const v1::ImageHead &head)
 {
-	const auto greeted = hub_.greet(stream_->peer_certificate(), head.hello(), 0);
-	if (!greeted)
-		return tl::unexpected(greeted.error());
-	auto message = decode_message(head.message());
-	if (!message)
-		return tl::unexpected(std::move(message.error()));
-	if (message->kind != consensus::MessageKind::snapshot)
+	const auto greeted = NW_TRY(hub_.greet(stream_->peer_certificate(), head.hello(), 0));
+	auto message = NW_TRY(decode_message(head.message()));
+	if (message.kind != consensus::MessageKind::snapshot)
 		return fail(ErrorKind::invalid_argument, "image: its message is no snapshot");
-	if (auto valid = consensus::validate(*message, *greeted, hub_.options.self); !valid)
-		return valid;
-	message_ = std::move(*message);
-	inbound_peer_ = &hub_.inbound_peer(*greeted);
+	NW_TRY(consensus::validate(message, greeted, hub_.options.self));
+	message_ = std::move(message);
+	inbound_peer_ = &hub_.inbound_peer(greeted);
 	{
 		const std::scoped_lock lock(mutex_);
-		node_ = *greeted;
+		node_ = greeted;
 	}
 	hub_.worker.post(
 		[self = shared_from_this(), image_bytes = head.image_bytes()] { self->begin(image_bytes); });

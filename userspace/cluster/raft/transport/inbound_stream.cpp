@@ -51,19 +51,15 @@ void InboundStream::arrived(v1::RaftFrame &frame)
 
 Result<> InboundStream::greet(const v1::RaftFrame &frame)
 {
-	const auto greeted = hub_.greet(stream_->peer_certificate(), frame.hello(), 0);
-	if (!greeted)
-		return tl::unexpected(greeted.error());
-	if (auto alone = hub_.check_no_clone(*greeted, frame.hello().instance()); !alone)
-		return alone;
-	if (auto sound = hub_.check_past(*greeted, frame.hello()); !sound)
-		return sound;
-	inbound_peer_ = &hub_.inbound_peer(*greeted);
+	const auto greeted = NW_TRY(hub_.greet(stream_->peer_certificate(), frame.hello(), 0));
+	NW_TRY(hub_.check_no_clone(greeted, frame.hello().instance()));
+	NW_TRY(hub_.check_past(greeted, frame.hello()));
+	inbound_peer_ = &hub_.inbound_peer(greeted);
 	inbound_peer_->feature_level = frame.hello().feature_level();
 	inbound_peer_->term = frame.hello().term();
 	{
 		const std::scoped_lock lock(mutex_);
-		node_ = *greeted;
+		node_ = greeted;
 		wants_hello_ = true;
 	}
 	{
@@ -71,21 +67,18 @@ Result<> InboundStream::greet(const v1::RaftFrame &frame)
 		const std::scoped_lock lock(inbound_peer_->delivering);
 		inbound_peer_->current = this;
 	}
-	hub_.on_peer_seen(*greeted);
+	hub_.on_peer_seen(greeted);
 	return {};
 }
 
 Result<> InboundStream::take(const v1::RaftFrame &frame)
 {
-	if (auto current = receive_raft_state(frame); !current)
-		return current;
+	NW_TRY(receive_raft_state(frame));
 	for (const v1::RaftPiece &piece : frame.pieces()) {
-		auto message = assembler_.add(
-			{piece.message(), piece.total_bytes(), piece.offset(), piece.body(), piece.crc32c()});
-		if (!message)
-			return tl::unexpected(std::move(message.error()));
-		if (*message)
-			deliver(**message);
+		auto message = NW_TRY(assembler_.add({piece.message(), piece.total_bytes(), piece.offset(),
+						      piece.body(), piece.crc32c()}));
+		if (message)
+			deliver(*message);
 	}
 	return {};
 }

@@ -43,8 +43,7 @@ Result<SnapshotStaging> SnapshotStaging::open(Options options)
 {
 	if (!options.free_bytes)
 		options.free_bytes = free_bytes_of;
-	if (auto made = make_directories(options.directory); !made)
-		return tl::unexpected(std::move(made.error()));
+	NW_TRY(make_directories(options.directory));
 	if (chmod(options.directory.c_str(), 0700) != 0)
 		return tl::unexpected(system_error("chmod", options.directory, errno));
 	std::error_code failed;
@@ -72,8 +71,7 @@ Result<SnapshotStaging::Begun> SnapshotStaging::begin(consensus::NodeId sender, 
 		remove(found);
 		found = parts_.end();
 	}
-	if (auto room = has_room(image_bytes - (goes_on ? found->second.have_bytes : 0)); !room)
-		return tl::unexpected(std::move(room.error()));
+	NW_TRY(has_room(image_bytes - (goes_on ? found->second.have_bytes : 0)));
 	const std::uint64_t ticket = ++tickets_;
 	if (goes_on) {
 		found->second.ticket = ticket;
@@ -81,8 +79,7 @@ Result<SnapshotStaging::Begun> SnapshotStaging::begin(consensus::NodeId sender, 
 		return Begun{ticket, found->second.have_bytes};
 	}
 	Part part{ticket, std::string(token), image_bytes, 0, {}, {}, now};
-	if (auto created = create(part, sender); !created)
-		return tl::unexpected(std::move(created.error()));
+	NW_TRY(create(part, sender));
 	parts_.emplace(sender, std::move(part));
 	return Begun{ticket, 0};
 }
@@ -119,18 +116,15 @@ Result<SnapshotStaging::Parts::iterator> SnapshotStaging::find(std::uint64_t tic
 Result<std::uint64_t> SnapshotStaging::write(std::uint64_t ticket, std::uint64_t offset,
 					     std::string_view bytes, Instant now)
 {
-	const auto found = find(ticket);
-	if (!found)
-		return tl::unexpected(found.error());
-	Part &part = (*found)->second;
+	const auto found = NW_TRY(find(ticket));
+	Part &part = found->second;
 	if (offset != part.have_bytes)
 		return fail(ErrorKind::invalid_argument,
 			    text("image: a part at ", offset, ", ", part.have_bytes, " had to follow"));
 	if (bytes.size() > part.image_bytes - offset)
 		return fail(ErrorKind::invalid_argument,
 			    text("image: more than the ", part.image_bytes, " bytes that were announced"));
-	if (auto written = write_all(part.file, part.path, offset, bytes); !written)
-		return tl::unexpected(std::move(written.error()));
+	NW_TRY(write_all(part.file, part.path, offset, bytes));
 	part.have_bytes += bytes.size();
 	part.touched = now;
 	return part.have_bytes;
@@ -138,10 +132,8 @@ Result<std::uint64_t> SnapshotStaging::write(std::uint64_t ticket, std::uint64_t
 
 Result<std::string> SnapshotStaging::finish(std::uint64_t ticket)
 {
-	const auto found = find(ticket);
-	if (!found)
-		return tl::unexpected(found.error());
-	Part &part = (*found)->second;
+	const auto found = NW_TRY(find(ticket));
+	Part &part = found->second;
 	if (part.have_bytes != part.image_bytes)
 		return fail(ErrorKind::invalid_argument, text("image: it ends after ", part.have_bytes,
 							      " of ", part.image_bytes, " bytes"));
@@ -149,16 +141,15 @@ Result<std::string> SnapshotStaging::finish(std::uint64_t ticket)
 	if (!image.is_valid())
 		return tl::unexpected(system_error("mmap", part.path, errno));
 	if (crypto::sha256(image.view()) != part.token) {
-		remove(*found);
+		remove(found);
 		return fail(ErrorKind::corrupt, "image: its SHA-256 is not the one that the message names: "
 						"damaged on the way, or at the sender");
 	}
 	if (fsync(part.file.get()) != 0)
 		return tl::unexpected(system_error("fsync", part.path, errno));
 	std::string path = part.path.substr(0, part.path.rfind('.')) + ".image";
-	if (auto renamed = SystemFiles().rename(part.path, path); !renamed)
-		return tl::unexpected(std::move(renamed.error()));
-	parts_.erase(*found);
+	NW_TRY(SystemFiles().rename(part.path, path));
+	parts_.erase(found);
 	return path;
 }
 

@@ -32,10 +32,7 @@ Result<Identity> read_identity(const TransportOptions &options)
 	for (const auto &[path, content] :
 	     {std::pair(&options.certificate_path, &identity.certificate),
 	      std::pair(&options.key_path, &identity.key), std::pair(&options.ca_path, &identity.ca)}) {
-		auto read = files.read(*path);
-		if (!read)
-			return tl::unexpected(std::move(read.error()));
-		*content = std::move(*read);
+		*content = NW_TRY(files.read(*path));
 	}
 	for (const auto &[path, pem] : {std::pair(&options.certificate_path, &identity.certificate),
 					std::pair(&options.ca_path, &identity.ca)})
@@ -124,15 +121,10 @@ private:
 
 Result<> GrpcTransport::open()
 {
-	auto identity = read_identity(hub_.options);
-	if (!identity)
-		return tl::unexpected(std::move(identity.error()));
-	dialer_ = Dialer::make(*identity, live_);
+	auto identity = NW_TRY(read_identity(hub_.options));
+	dialer_ = Dialer::make(identity, live_);
 	endpoint_ = hub_.options.bind;
-	auto listener = listen(*identity, true);
-	if (!listener)
-		return tl::unexpected(std::move(listener.error()));
-	listener_ = std::move(*listener);
+	listener_ = NW_TRY(listen(identity, true));
 	endpoint_ = listener_->endpoint();
 	clockwork_ = std::thread([this] { run(); });
 	return {};
@@ -234,17 +226,13 @@ Result<> GrpcTransport::reload()
 	const std::scoped_lock renewing(renewing_);
 	if (!listener_)
 		return fail(ErrorKind::unavailable, "cluster transport: it was stopped");
-	auto identity = read_identity(hub_.options);
-	if (!identity)
-		return tl::unexpected(std::move(identity.error()));
-	auto listener = listen(*identity, false);
-	if (!listener)
-		return tl::unexpected(std::move(listener.error()));
-	dialer_->use(*identity);
+	auto identity = NW_TRY(read_identity(hub_.options));
+	auto listener = NW_TRY(listen(identity, false));
+	dialer_->use(identity);
 	if (closing_.joinable())
 		closing_.join();
 	streams_.for_each([](InboundStream &stream) { stream.leave(); });
-	closing_ = std::thread([old = std::exchange(listener_, std::move(*listener)).release(),
+	closing_ = std::thread([old = std::exchange(listener_, std::move(listener)).release(),
 				within = hub_.options.limits.replace_within] {
 		const std::unique_ptr<Listener> owned(old);
 		owned->close(within);
@@ -344,17 +332,13 @@ void GrpcTransport::stop()
 
 Result<std::unique_ptr<Transport>> Transport::start(TransportOptions options, TransportEvents events)
 {
-	if (auto checked = check(options); !checked)
-		return tl::unexpected(std::move(checked.error()));
-	auto images = SnapshotStaging::open(
+	NW_TRY(check(options));
+	auto images = NW_TRY(SnapshotStaging::open(
 		{options.staging_directory, options.limits.image_bytes, options.limits.free_bytes_min,
-		 timeouts_to_keep * options.limits.snapshot_timeout, options.free_bytes});
-	if (!images)
-		return tl::unexpected(std::move(images.error()));
+		 timeouts_to_keep * options.limits.snapshot_timeout, options.free_bytes}));
 	auto transport =
-		std::make_unique<GrpcTransport>(std::move(options), std::move(events), std::move(*images));
-	if (auto opened = transport->open(); !opened)
-		return tl::unexpected(std::move(opened.error()));
+		std::make_unique<GrpcTransport>(std::move(options), std::move(events), std::move(images));
+	NW_TRY(transport->open());
 	return transport;
 }
 

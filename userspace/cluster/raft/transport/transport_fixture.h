@@ -266,17 +266,15 @@ private:
 	}
 	Result<NodeId> identify(const std::string &pem)
 	{
-		const auto facts = crypto::certificate_facts(pem);
-		if (!facts)
-			return tl::unexpected(facts.error());
-		if (facts->leaf.organizational_unit != "voter")
+		const auto facts = NW_TRY(crypto::certificate_facts(pem));
+		if (facts.leaf.organizational_unit != "voter")
 			return fail(ErrorKind::forbidden, "role data_plane may not speak Raft");
 		note([&] { certificates_.insert(pem); });
 		while (hesitates) {
 			is_hesitating = true;
 			std::this_thread::yield();
 		}
-		return static_cast<NodeId>(std::stoull(facts->leaf.common_name));
+		return static_cast<NodeId>(std::stoull(facts.leaf.common_name));
 	}
 	template <typename Change>
 	void note(const Change &change)

@@ -165,20 +165,16 @@ Result<std::vector<std::string>> ControlPlane::review(const PolicyWrite &write) 
 
 Result<std::string> ControlPlane::document() const
 {
-	return records_.published().and_then(
-		[&](const Published &now) { return records_.document_of(now.record.revision); });
+	const auto now = NW_TRY(records_.published());
+	return records_.document_of(now.record.revision);
 }
 
 Result<Published> ControlPlane::published_with_hash() const
 {
-	auto now = records_.published();
-	if (!now)
-		return tl::unexpected(now.error());
-	if (now->record.revision != 0) {
-		auto document = records_.document_of(now->record.revision);
-		if (!document)
-			return tl::unexpected(document.error());
-		now->release.set_hash(distribution::hash_of(*document));
+	auto now = NW_TRY(records_.published());
+	if (now.record.revision != 0) {
+		auto document = NW_TRY(records_.document_of(now.record.revision));
+		now.release.set_hash(distribution::hash_of(document));
 	}
 	return now;
 }
@@ -190,17 +186,15 @@ std::string ControlPlane::public_key() const
 
 Result<> ControlPlane::stage(const RolloutRequest &rollout, PolicyWrite &write)
 {
-	const auto now = records_.published();
-	if (!now)
-		return tl::unexpected(now.error());
-	if (!write.request.empty() && write.request == now->record.request)
+	const auto now = NW_TRY(records_.published());
+	if (!write.request.empty() && write.request == now.record.request)
 		return {}; // a repetition: the controller answers it
-	if (now->record.revision == 0)
+	if (now.record.revision == 0)
 		return fail(
 			ErrorKind::conflict,
 			"roll-out: the first policy cannot be staged: there is no revision to roll back to");
-	if (now->is_rolling_out())
-		return still_rolling_out(*now, "");
+	if (now.is_rolling_out())
+		return still_rolling_out(now, "");
 	v1::RolloutPlan plan = distribution::default_plan();
 	plan.mutable_canaries()->Add(rollout.canaries.begin(), rollout.canaries.end());
 	plan.mutable_waves()->Add(rollout.waves.begin(), rollout.waves.end());
@@ -211,16 +205,14 @@ Result<> ControlPlane::stage(const RolloutRequest &rollout, PolicyWrite &write)
 	return distribution::checked_plan(std::move(plan), gather().fleet)
 		.map([&](const v1::RolloutPlan &checked) {
 			write.rollout = v1::to_json(checked);
-			write.expected_revision = now->record.revision;
+			write.expected_revision = now.record.revision;
 		});
 }
 
 Result<PolicyWritten> ControlPlane::roll_back(const std::string &author, const std::string &request)
 {
-	const auto now = records_.published();
-	if (!now)
-		return tl::unexpected(now.error());
-	const PolicyRecord &record = now->record;
+	const auto now = NW_TRY(records_.published());
+	const PolicyRecord &record = now.record;
 	// Another operator or the roll-out may just have rolled back.
 	if ((record.source == "rollback" || record.source == "confirm-timeout") &&
 	    (request.empty() || request != record.request))
@@ -255,21 +247,17 @@ bool ControlPlane::adopt_for_push(const std::string &author, bool is_repetition)
 
 Result<> ControlPlane::adopt(const std::string &author)
 {
-	const auto now = status();
-	if (!now)
-		return tl::unexpected(now.error());
-	if (now->published.record.revision == 0)
+	const auto now = NW_TRY(status());
+	if (now.published.record.revision == 0)
 		return fail(ErrorKind::conflict,
 			    "adopt: this control plane has no policy yet: run `neuwerkctl config push FILE`");
-	if (now->published.is_rolling_out())
-		return still_rolling_out(now->published, "");
+	if (now.published.is_rolling_out())
+		return still_rolling_out(now.published, "");
 	state::Session session(deps_.store, author);
-	for (const v1::FleetNode &node : now->all.fleet.nodes()) // A node in maintenance stays drained.
+	for (const v1::FleetNode &node : now.all.fleet.nodes()) // A node in maintenance stays drained.
 		if (awaits_adoption(node) && node.report().is_draining())
-			if (auto drained = direct(session, Directive::drain, node.node().node_id(), true);
-			    !drained)
-				return drained;
-	return records_.overrule(session, now->all.fleet, deps_.now_ms() / 1000).map([&] {
+			NW_TRY(direct(session, Directive::drain, node.node().node_id(), true));
+	return records_.overrule(session, now.all.fleet, deps_.now_ms() / 1000).map([&] {
 		log::warning(
 			text("distribution: ", author,
 			     " adopted the data planes of an earlier installation, but not its revocations"));
@@ -278,26 +266,22 @@ Result<> ControlPlane::adopt(const std::string &author)
 
 Result<> ControlPlane::promote(const std::string &author)
 {
-	const auto now = records_.published();
-	if (!now)
-		return tl::unexpected(now.error());
-	if (!now->is_rolling_out())
+	const auto now = NW_TRY(records_.published());
+	if (!now.is_rolling_out())
 		return fail(ErrorKind::conflict, "promote: no roll-out is in progress");
-	if (now->confirmation)
+	if (now.confirmation)
 		return fail(ErrorKind::conflict, "promote: run `neuwerkctl policy confirm` first");
-	return records_.advance(*now).map([&] {
-		log::info(text("distribution: ", author, " promoted revision ", now->record.revision,
-			       " past stage ", now->stage + 1));
+	return records_.advance(now).map([&] {
+		log::info(text("distribution: ", author, " promoted revision ", now.record.revision,
+			       " past stage ", now.stage + 1));
 	});
 }
 
 Result<> ControlPlane::forget(const std::string &author, const std::string &node_id)
 {
 	const v1::Fleet fleet = gather().fleet;
-	const auto node = find_node(fleet, node_id);
-	if (!node)
-		return tl::unexpected(node.error());
-	if (!distribution::is_stale(**node))
+	const auto node = NW_TRY(find_node(fleet, node_id));
+	if (!distribution::is_stale(*node))
 		return fail(ErrorKind::conflict,
 			    text(node_id, " is connected: stop it, or run `neuwerkctl nodes revoke` first"));
 	state::Session session(deps_.store, author);
@@ -310,18 +294,16 @@ Result<> ControlPlane::direct(state::Session &session, Directive directive, cons
 	if (!distribution::is_node_id(node_id))
 		return fail(ErrorKind::invalid_argument, text("node id: not ", distribution::node_id_rule));
 	const std::string key = FleetRecords::key_of(directive, node_id);
-	const auto before = session.get(key);
-	if (!before)
-		return tl::unexpected(before.error());
+	const auto before = NW_TRY(session.get(key));
 	const auto write = [&](state::Operation operation) {
 		return session.write({std::move(operation)}).map([](state::Index) {});
 	};
-	if (*before && !is_set && directive == Directive::revoke) // See restore_revocations().
+	if (before && !is_set && directive == Directive::revoke) // See restore_revocations().
 		return session
 			.write({state::erase(key),
 				state::put(text(records::key::readmitted_nodes, node_id), "")})
 			.map([](state::Index) {});
-	if (*before)
+	if (before)
 		return is_set ? Result<>() : write(state::erase(key));
 	const v1::Fleet fleet = gather().fleet;
 	const auto found = find_node(fleet, node_id);

@@ -49,25 +49,17 @@ Result<std::string> EnrolledCertificate::own_key()
 	if (key ? crypto::public_key_of(*key).has_value() : key.error().kind != ErrorKind::not_found)
 		return key;
 	key = crypto::generate_private_key(crypto::KeyType::p256);
-	return make_private_directory(directory_of(paths_.key))
-		.and_then([&] { return write_whole(files_, paths_.key, *key); })
-		.and_then([&] { return key; });
+	NW_TRY(make_private_directory(directory_of(paths_.key)));
+	NW_TRY(write_whole(files_, paths_.key, *key));
+	return key;
 }
 
 Result<> EnrolledCertificate::join()
 {
-	auto token = cluster::load_bootstrap_tokens(files_, config_.token_path)
-			     .and_then([&](const cluster::BootstrapTokens &tokens) {
-				     return tokens.current(now_ms_());
-			     });
-	if (!token)
-		return tl::unexpected(token.error());
-	auto key = own_key();
-	if (!key)
-		return tl::unexpected(key.error());
-	const auto seeds = cluster::unfold_seeds(config_.join_seeds, cluster::look_up_service);
-	if (!seeds)
-		return tl::unexpected(seeds.error());
+	const auto tokens = NW_TRY(cluster::load_bootstrap_tokens(files_, config_.token_path));
+	auto token = NW_TRY(tokens.current(now_ms_()));
+	auto key = NW_TRY(own_key());
+	const auto seeds = NW_TRY(cluster::unfold_seeds(config_.join_seeds, cluster::look_up_service));
 	const cluster::Joiner joiner{
 		.node_id = node_.node_id(),
 		.incarnation = 1, // a data plane has no Raft state to lose
@@ -75,18 +67,18 @@ Result<> EnrolledCertificate::join()
 		.endpoint = config_.relay ? config_.relay_advertise
 					  : text(node_.node_id(), ".invalid:", distribution::default_port),
 		.role = config_.relay ? cluster::Role::relay : cluster::Role::data_plane,
-		.key_pem = std::move(*key),
-		.token = std::move(*token)};
+		.key_pem = std::move(key),
+		.token = std::move(token)};
 	const auto enrolment = cluster::enrol(
-		joiner, *seeds,
+		joiner, seeds,
 		{.call = cluster::call_join,
 		 .wait = [](std::chrono::milliseconds time) { return time.count() == 0; }, // one round
 		 .now_ms = now_ms_,
 		 .random_permille = [] { return 0u; },
 		 .report = [](std::string_view line) { log::debug(line); }});
 	if (!enrolment && enrolment.error().kind == ErrorKind::unavailable)
-		return fail(ErrorKind::unavailable, text(cluster::no_seed_answers, seeds->front(),
-							 seeds->size() > 1 ? " and the others" : ""));
+		return fail(ErrorKind::unavailable, text(cluster::no_seed_answers, seeds.front(),
+							 seeds.size() > 1 ? " and the others" : ""));
 	if (!enrolment)
 		return tl::unexpected(enrolment.error());
 	return cluster::save_tls(files_, directory_of(paths_.key), enrolment->tls).map([&] {

@@ -88,11 +88,9 @@ Result<> FleetMonitor::save_reports()
 		lost_trust_ = distributor_.take_lost_trust();
 	for (; !lost_trust_.empty(); lost_trust_.pop_back()) {
 		const auto list = distribution::verify_trust_list(lost_trust_.back(), records_.public_key());
-		const auto restored =
-			restore_revocations(deps_.store, without_readmitted(list.value_or(v1::TrustList())));
-		if (!restored)
-			return tl::unexpected(restored.error());
-		for (const std::string &id : *restored)
+		const auto restored = NW_TRY(
+			restore_revocations(deps_.store, without_readmitted(list.value_or(v1::TrustList()))));
+		for (const std::string &id : restored)
 			log::warning(text("distribution: node ", id,
 					  " is revoked again: the store had lost its revocation, and a data "
 					  "plane returned it"));

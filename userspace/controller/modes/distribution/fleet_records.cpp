@@ -174,20 +174,18 @@ Result<> FleetRecords::overrule(state::Session &session, const v1::Fleet &fleet,
 				std::uint64_t adoption_s) const
 {
 	constexpr std::uint64_t plausible_lead = 1'000; // so that no report can exhaust the numbers
-	const auto now = published();
-	if (!now)
-		return tl::unexpected(now.error());
-	std::uint64_t epoch = std::max(now->release.epoch(), adoption_s), count = now->release.rollback();
+	const auto now = NW_TRY(published());
+	std::uint64_t epoch = std::max(now.release.epoch(), adoption_s), count = now.release.rollback();
 	for (const v1::FleetNode &node : fleet.nodes()) {
 		const v1::Release &has = node.report().release();
 		epoch = std::clamp(has.epoch(), epoch, std::uint64_t{INT64_MAX});
-		count = std::clamp(has.rollback(), count, now->release.rollback() + plausible_lead);
+		count = std::clamp(has.rollback(), count, now.release.rollback() + plausible_lead);
 	}
 	return session
 		.write({put_object(records::key::rollback_mark,
 				   {{"epoch", epoch},
 				    {"count", count + 1},
-				    {"adopts", now->adopts || adoption_s != 0 ? 1 : 0}})})
+				    {"adopts", now.adopts || adoption_s != 0 ? 1 : 0}})})
 		.map([](state::Index) {});
 }
 

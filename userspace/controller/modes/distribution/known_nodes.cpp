@@ -87,8 +87,7 @@ Result<> KnownNodes::save(const v1::Fleet &updated)
 {
 	std::vector<state::Operation> operations;
 	for (const v1::FleetNode &node : updated.nodes())
-		if (auto added = add_changes(node, operations); !added)
-			return added;
+		NW_TRY(add_changes(node, operations));
 	if (operations.empty())
 		return {};
 	return store_.write({std::move(operations), "neuwerkd"}).map([](state::Index) {});

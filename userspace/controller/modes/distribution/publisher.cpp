@@ -119,22 +119,21 @@ Result<crypto::SigningKey> Publisher::signing_key()
 	auto key = records_.signing_key();
 	if (key || key.error().kind != ErrorKind::not_found || deps_.cluster.raft_view().leader.empty())
 		return key;
-	return records_.create_signing_key().and_then([&] { return records_.signing_key(); });
+	NW_TRY(records_.create_signing_key());
+	return records_.signing_key();
 }
 
 Result<> Publisher::publish_trust(const crypto::SigningKey &key)
 {
-	auto list = read_trust_list(deps_.store);
-	if (!list)
-		return tl::unexpected(list.error());
-	list->set_epoch(deps_.epoch);
-	list->set_valid_until_ms(valid_until_ms_);
-	list->set_control_plane_key(tls_key_);
-	std::string content = list->SerializeAsString();
+	auto list = NW_TRY(read_trust_list(deps_.store));
+	list.set_epoch(deps_.epoch);
+	list.set_valid_until_ms(valid_until_ms_);
+	list.set_control_plane_key(tls_key_);
+	std::string content = list.SerializeAsString();
 	if (content == trust_)
 		return {};
-	list->set_index(deps_.store.applied_index());
-	return distribution::sign_trust_list(*list, key.private_pkcs8)
+	list.set_index(deps_.store.applied_index());
+	return distribution::sign_trust_list(list, key.private_pkcs8)
 		.map([&](const v1::SignedTrustList &wire) {
 			listener_.distributor.offer_trust(wire);
 			trust_ = std::move(content);
@@ -143,40 +142,33 @@ Result<> Publisher::publish_trust(const crypto::SigningKey &key)
 
 Result<> Publisher::publish()
 {
-	const auto key = signing_key();
-	if (!key)
-		return tl::unexpected(key.error());
-	auto directives = records_.directives();
-	if (!directives)
-		return tl::unexpected(directives.error());
-	if (auto offered = publish_trust(*key); !offered) // A node still receives its own revocation.
-		return offered;
-	private_key_ = key->private_pkcs8;
-	welcome_.set_signing_key(key->public_key);
-	*welcome_.mutable_directives() = std::move(*directives);
+	const auto key = NW_TRY(signing_key());
+	auto directives = NW_TRY(records_.directives());
+	NW_TRY(publish_trust(key)); // A node still receives its own revocation.
+	private_key_ = key.private_pkcs8;
+	welcome_.set_signing_key(key.public_key);
+	*welcome_.mutable_directives() = std::move(directives);
 	listener_.distributor.welcome_with(welcome_); // A revoked node must not get the offer.
 
-	const auto now = records_.published();
-	if (!now)
-		return tl::unexpected(now.error());
+	const auto now = NW_TRY(records_.published());
 	// A rollback between the reads would make the revision that it ends look confirmed.
-	if (const auto again = records_.published(); again && again->record.revision != now->record.revision)
+	if (const auto again = records_.published(); again && again->record.revision != now.record.revision)
 		return {}; // The watch causes another call.
-	welcome_.set_adopts(now->adopts);
+	welcome_.set_adopts(now.adopts);
 	listener_.distributor.welcome_with(welcome_);
-	const auto stable = now->is_rolling_out() ? payload_of(*now, now->previous, *key) : SharedPayload();
-	const auto newest = payload_of(*now, now->record, *key,
+	const auto stable = now.is_rolling_out() ? payload_of(now, now.previous, key) : SharedPayload();
+	const auto newest = payload_of(now, now.record, key,
 				       stable && *stable ? (*stable)->manifest().release().hash() : 0);
 	if (!newest || !stable)
 		return tl::unexpected(newest ? stable.error() : newest.error());
-	if (offer_.newest && offer_.newest->manifest().release().version() != now->record.revision) {
-		warn_of_two_sources(*now);
-		if (offer_.audience.percent < 100 && !now->is_rolling_out())
-			log::warning(text("distribution: revision ", now->record.revision, " (",
-					  now->record.source,
+	if (offer_.newest && offer_.newest->manifest().release().version() != now.record.revision) {
+		warn_of_two_sources(now);
+		if (offer_.audience.percent < 100 && !now.is_rolling_out())
+			log::warning(text("distribution: revision ", now.record.revision, " (",
+					  now.record.source,
 					  ") ends the roll-out and goes to all data planes"));
 	}
-	offer_ = {*newest, now->audience(), *stable};
+	offer_ = {*newest, now.audience(), *stable};
 	publish_lists(); // A data plane gets the members of a new scope before the policy that needs them.
 	listener_.distributor.offer(offer_);
 	return {};
@@ -201,23 +193,19 @@ Result<Publisher::SharedPayload> Publisher::payload_of(const Published &now, con
 		if (made && distribution::order(made->manifest().release(), manifest.release()) == 0 &&
 		    made->manifest().valid_until_ms() == manifest.valid_until_ms())
 			return made;
-	auto document = records_.document_of(record.revision);
-	if (!document)
-		return tl::unexpected(document.error());
-	const LargeWork work(document->size());
-	auto tables = deps_.policies.with_controller(
+	auto document = NW_TRY(records_.document_of(record.revision));
+	const LargeWork work(document.size());
+	auto tables = NW_TRY(deps_.policies.with_controller(
 		[&](PolicyController &controller) -> Result<PolicyController::Tables> {
 			return controller.tables_of(record.revision);
-		});
-	if (!tables)
-		return tl::unexpected(tables.error());
+		}));
 	manifest.set_cluster_id(deps_.cluster_id);
-	manifest.set_compiled_for(tables->format);
+	manifest.set_compiled_for(tables.format);
 	manifest.set_source(record.source);
 	manifest.set_stable_hash(stable_hash);
 	manifest.set_policy_id(record.id);
-	return distribution::sign_bundle(std::move(manifest),
-					 {std::move(*document), std::move(tables->bytes)}, key.private_pkcs8)
+	return distribution::sign_bundle(std::move(manifest), {std::move(document), std::move(tables.bytes)},
+					 key.private_pkcs8)
 		.map([](const distribution::Bundle &bundle) {
 			return std::make_shared<const distribution::Payload>(bundle);
 		});

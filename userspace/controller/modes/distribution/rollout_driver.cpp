@@ -25,16 +25,14 @@ StageWait RolloutDriver::waiting(const Published &now) const
 Result<StageWait> RolloutDriver::step()
 {
 	using Kind = distribution::StageVerdict::Kind;
-	const auto now = deps_.cluster.raft_view().leads ? records_.published() : Published();
-	if (!now)
-		return tl::unexpected(now.error());
-	const std::uint64_t revision = now->record.revision;
-	if (const std::pair stage(revision, now->stage); std::exchange(watched_, stage) != stage)
+	const auto now = NW_TRY(deps_.cluster.raft_view().leads ? records_.published() : Published());
+	const std::uint64_t revision = now.record.revision;
+	if (const std::pair stage(revision, now.stage); std::exchange(watched_, stage) != stage)
 		watched_since_ = deps_.clock.now();
-	if (!now->is_rolling_out())
+	if (!now.is_rolling_out())
 		return StageWait();
 	const GatheredFleet all = gather_();
-	const auto verdict = distribution::evaluate_stage(now->plan, now->stage, now->release, all.fleet,
+	const auto verdict = distribution::evaluate_stage(now.plan, now.stage, now.release, all.fleet,
 							  deps_.clock.now() - watched_since_);
 	if (verdict.kind == Kind::go_back) {
 		const std::string message =
@@ -52,11 +50,11 @@ Result<StageWait> RolloutDriver::step()
 		return StageWait{verdict.why, verdict.is_blocked};
 	if (!all.gap.empty())
 		return StageWait{"waiting for " + all.gap};
-	if (now->confirmation)
+	if (now.confirmation)
 		return StageWait{"waiting for `neuwerkctl policy confirm`"};
-	return records_.advance(*now).map([&] {
-		log::info(text("distribution: revision ", revision, " has passed stage ", now->stage + 1,
-			       " of ", distribution::stage_count(now->plan)));
+	return records_.advance(now).map([&] {
+		log::info(text("distribution: revision ", revision, " has passed stage ", now.stage + 1,
+			       " of ", distribution::stage_count(now.plan)));
 		return StageWait();
 	});
 }

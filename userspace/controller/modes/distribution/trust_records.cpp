@@ -49,9 +49,8 @@ Result<> add_account_tokens(const state::Store &store, v1::TrustList &list)
 		if (account != enabled.end() && !read->meta.revoked_at && read->meta.role <= account->second)
 			list.add_account_tokens(distribution::hash_of(id));
 	};
-	return for_each_record(store, records::key::accounts, add_account).and_then([&] {
-		return for_each_record(store, records::key::tokens, add_token);
-	});
+	NW_TRY(for_each_record(store, records::key::accounts, add_account));
+	return for_each_record(store, records::key::tokens, add_token);
 }
 
 Result<> add_revocations(const state::Store &store, v1::TrustList &list)
@@ -72,9 +71,8 @@ Result<> add_revocations(const state::Store &store, v1::TrustList &list)
 		node.set_serial(record.value);
 		node.set_since_ms(record.changed_ms);
 	};
-	return for_each_record(store, records::key::revocations, add_credential).and_then([&] {
-		return for_each_record(store, records::key::revoked_nodes, add_node);
-	});
+	NW_TRY(for_each_record(store, records::key::revocations, add_credential));
+	return for_each_record(store, records::key::revoked_nodes, add_node);
 }
 
 Result<> check_not_revoked(const v1::TrustList &list, const identity::Claims &claims)
@@ -98,8 +96,7 @@ Result<v1::TrustList> read_trust_list(const state::Store &store)
 {
 	v1::TrustList list;
 	for (const auto add : {add_token_keys, add_account_tokens, add_revocations})
-		if (const auto added = add(store, list); !added)
-			return tl::unexpected(added.error());
+		NW_TRY(add(store, list));
 	return list;
 }
 
@@ -114,12 +111,9 @@ Result<std::vector<std::string>> restore_revocations(state::Store &store, const 
 			return tl::unexpected(revoked ? undone.error() : revoked.error());
 		if (*revoked || (*undone && (*undone)->changed_ms >= node.since_ms()))
 			continue;
-		const auto written =
-			store.write({{state::require(undo_key, *undone ? (*undone)->revision : 0),
-				      state::put(key, node.serial())},
-				     "neuwerkd"});
-		if (!written)
-			return tl::unexpected(written.error());
+		NW_TRY(store.write({{state::require(undo_key, *undone ? (*undone)->revision : 0),
+				     state::put(key, node.serial())},
+				    "neuwerkd"}));
 		restored.push_back(node.node_id());
 	}
 	return restored;
@@ -138,14 +132,11 @@ Result<identity::Subject> check_control_plane_token(const v1::TrustList &list, s
 		return fail(ErrorKind::unauthenticated, "the control plane's list of tokens has expired on "
 							"this node: use a token of this node");
 	const identity::Claims &claims = parsed->claims;
-	return identity::check_token(*parsed, keys)
-		.and_then([&] { return identity::check_times(claims, now_ms / 1000); })
-		.and_then([&] { return check_not_revoked(list, claims); })
-		.map([&] {
-			return identity::Subject{.sub = claims.subject,
-						 .token_id = claims.token_id,
-						 .issued_s = claims.issued_s};
-		});
+	NW_TRY(identity::check_token(*parsed, keys));
+	NW_TRY(identity::check_times(claims, now_ms / 1000));
+	NW_TRY(check_not_revoked(list, claims));
+	return identity::Subject{
+		.sub = claims.subject, .token_id = claims.token_id, .issued_s = claims.issued_s};
 }
 
 } // namespace neuwerk::daemon

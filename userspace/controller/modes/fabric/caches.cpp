@@ -41,12 +41,11 @@ Result<std::shared_ptr<fabric::Service>> Caches::service_of(const std::string &c
 
 Result<std::string> Caches::get(const std::string &cache, const std::string &key) const
 {
-	return service_of(cache).and_then([&](const auto &service) {
-		return service->call([&](fabric::Fabric &own) { return own.get("cache." + cache, key); })
-			.map_error([&](const Error &error) {
-				return Error{error.kind, text("cache ", cache, ": no such key")};
-			});
-	});
+	const auto service = NW_TRY(service_of(cache));
+	return service->call([&](fabric::Fabric &own) { return own.get("cache." + cache, key); })
+		.map_error([&](const Error &error) {
+			return Error{error.kind, text("cache ", cache, ": no such key")};
+		});
 }
 
 Result<> Caches::put(const std::string &cache, const std::string &key, std::optional<std::string> value,
@@ -59,10 +58,11 @@ Result<> Caches::put(const std::string &cache, const std::string &key, std::opti
 		return value ? own.put("cache." + cache, key, std::move(*value), std::chrono::seconds(ttl_s))
 			     : own.erase("cache." + cache, key);
 	};
-	return service_of(cache).and_then([&](const auto &service) { return service->call(write); }).map([&] {
-		if (!value)
-			(void)log_.flush();
-	});
+	const auto service = NW_TRY(service_of(cache));
+	NW_TRY(service->call(write));
+	if (!value)
+		(void)log_.flush();
+	return {};
 }
 
 } // namespace neuwerk::daemon

@@ -126,25 +126,21 @@ Result<Discovery::Place> Discovery::own_place()
 {
 	Place place;
 	if (config_.websocket) {
-		const auto endpoint = own_endpoint(*config_.websocket);
-		if (!endpoint)
-			return tl::unexpected(endpoint.error());
-		place = {*endpoint, fabric::StreamTarget{*endpoint, config_.websocket->host}};
+		const auto endpoint = NW_TRY(own_endpoint(*config_.websocket));
+		place = {endpoint, fabric::StreamTarget{endpoint, config_.websocket->host}};
 	}
-	const auto endpoint = config_.advertise ? own_endpoint(*config_.advertise)
-			      : config_.bind    ? own_endpoint(*config_.bind)
-						: place.endpoint;
-	if (!endpoint)
-		return tl::unexpected(endpoint.error());
+	const auto endpoint = NW_TRY(config_.advertise ? own_endpoint(*config_.advertise)
+				     : config_.bind    ? own_endpoint(*config_.bind)
+						       : place.endpoint);
 	const auto is_far = [](const fabric::StreamTarget &seed) {
 		return !seed.endpoint.address.is_loopback();
 	};
-	if (endpoint->address.is_loopback() && std::ranges::any_of(seeds(), is_far))
+	if (endpoint.address.is_loopback() && std::ranges::any_of(seeds(), is_far))
 		return fail(ErrorKind::invalid_argument,
-			    text("no other host reaches this one at ", format_endpoint(*endpoint),
+			    text("no other host reaches this one at ", format_endpoint(endpoint),
 				 ": does /etc/hosts give its name that address?"));
-	own_address_ = endpoint->address;
-	place.endpoint = *endpoint;
+	own_address_ = endpoint.address;
+	place.endpoint = endpoint;
 	return place;
 }
 

@@ -133,18 +133,15 @@ bool EventDatabase::exists() const
 
 Result<> EventDatabase::open()
 {
-	auto opened = make_private_directory(directory_of(options_.path)).and_then([&] {
-		return storage::Database::open(options_);
-	});
-	if (!opened)
-		return tl::unexpected(opened.error());
+	NW_TRY(make_private_directory(directory_of(options_.path)));
+	auto opened = NW_TRY(storage::Database::open(options_));
 	const auto create = [&](std::int64_t found) {
 		return found > 0 ? Result<>()
-				 : opened->execute(text("BEGIN IMMEDIATE;", schema,
-							"PRAGMA user_version = ", format, "; COMMIT"));
+				 : opened.execute(text("BEGIN IMMEDIATE;", schema,
+						       "PRAGMA user_version = ", format, "; COMMIT"));
 	};
-	return opened->format(options_.path, 1, format).and_then(create).map([&] {
-		database_ = std::move(*opened);
+	return opened.format(options_.path, 1, format).and_then(create).map([&] {
+		database_ = std::move(opened);
 	});
 }
 
@@ -160,11 +157,10 @@ Result<> EventDatabase::with_database(std::int64_t now_ms,
 	auto done = attempt();
 	if (done || done.error().kind != ErrorKind::corrupt)
 		return done;
-	return storage::set_aside(options_.path, now_ms).and_then([&](const std::string &aside) {
-		log::warning(text(done.error().what, "; set aside as ", aside,
-				  ": other members bring the events of the last day"));
-		return attempt();
-	});
+	const auto aside = NW_TRY(storage::set_aside(options_.path, now_ms));
+	log::warning(text(done.error().what, "; set aside as ", aside,
+			  ": other members bring the events of the last day"));
+	return attempt();
 }
 
 Result<> EventDatabase::write(const Batch &batch, std::int64_t now_ms)

@@ -86,8 +86,7 @@ Result<EmittedEvent> FabricEvents::validate(const EventTopic &topic, EventReques
 	if (const auto link = request.fabric.empty() ? nullptr : links_.find(request.fabric); !draft || !link)
 		return tl::unexpected(draft ? link.error() : draft.error());
 	EmittedEvent event{std::move(*draft)};
-	if (const auto checked = topic.check ? topic.check(request, event) : Result<>(); !checked)
-		return tl::unexpected(checked.error());
+	NW_TRY(topic.check ? topic.check(request, event) : Result<>());
 	if (log_.read([&](const Restrictions &all) {
 		    return all.is_full(topic.name) && !all.find(topic.name, event.restriction.subject);
 	    }))
@@ -111,8 +110,7 @@ Result<> FabricEvents::check_rate(std::string_view topic)
 Result<EmittedEvent> FabricEvents::broadcast(EmittedEvent event, const std::string &only_fabric)
 {
 	const Restriction &what = event.restriction;
-	if (const auto allowed = check_rate(what.topic); !allowed)
-		return tl::unexpected(allowed.error());
+	NW_TRY(check_rate(what.topic));
 	const std::int64_t now_ms = log_.now_ms();
 	fabric::Event wire{what.topic, what.subject, to_payload(what), "", now_ms};
 	wire.stamp = log_.read([&](const Restrictions &all) {
@@ -159,23 +157,18 @@ void FabricEvents::await_delivery(EmittedEvent &event) const
 
 Result<EmittedEvent> FabricEvents::emit(EventRequest request)
 {
-	const auto topic = public_topic(request.topic);
-	if (!topic)
-		return tl::unexpected(topic.error());
-	auto event = validate(*topic, request).and_then([&](EmittedEvent valid) {
-		return broadcast(std::move(valid), request.fabric);
-	});
-	if (!event)
-		return event;
-	await_delivery(*event);
-	std::ranges::move(log_.flush(), std::back_inserter(event->warnings));
+	const auto topic = NW_TRY(public_topic(request.topic));
+	auto valid = NW_TRY(validate(topic, request));
+	auto event = NW_TRY(broadcast(std::move(valid), request.fabric));
+	await_delivery(event);
+	std::ranges::move(log_.flush(), std::back_inserter(event.warnings));
 	if (fabric::is_guarded(request.topic))
-		for (const std::string &name : event->fabrics)
-			warn_of_ignoring_members(*links_.find(name).value(), event->warnings);
-	if (event->fabrics.empty() && topic->on_local)
-		topic->on_local(*event);
-	if (topic->on_emitted)
-		topic->on_emitted(*event);
+		for (const std::string &name : event.fabrics)
+			warn_of_ignoring_members(*links_.find(name).value(), event.warnings);
+	if (event.fabrics.empty() && topic.on_local)
+		topic.on_local(event);
+	if (topic.on_emitted)
+		topic.on_emitted(event);
 	return event;
 }
 

@@ -86,14 +86,10 @@ KeyRotation::KeyRotation(const Links &links, DirectMessages &messages) : links_(
 Result<KeyRotation::Step> KeyRotation::change_ring(const std::string &fabric, const std::string &verb,
 						   const std::string &key)
 {
-	const auto link = links_.find(fabric).and_then(
-		[](Link *found) { return found->service().map([&](const auto &) { return found; }); });
-	if (!link)
-		return tl::unexpected(link.error());
-	std::vector<fabric::Member> members = (*link)->members();
-	const auto change = ring_change_of(**link, members, verb, key);
-	if (!change)
-		return tl::unexpected(change.error());
+	const auto link = NW_TRY(links_.find(fabric));
+	NW_TRY(link->service());
+	std::vector<fabric::Member> members = link->members();
+	const auto change = NW_TRY(ring_change_of(*link, members, verb, key));
 	std::vector<std::string> warnings;
 	if (const auto down_count = std::erase_if(members, std::not_fn(is_up));
 	    down_count != 0 && verb == "remove")
@@ -101,32 +97,30 @@ Result<KeyRotation::Step> KeyRotation::change_ring(const std::string &fabric, co
 			text(down_count, " members are down: they need the new key in their configuration"));
 	// Removing the previous key excludes the members that were not given the new one.
 	const auto lacks_new_key = [&](const fabric::Member &member) {
-		return !member.key_ids.empty() && member.key_ids.front() == change->key_id();
+		return !member.key_ids.empty() && member.key_ids.front() == change.key_id();
 	};
-	if (verb == "remove" && (*link)->previous_key_id() == change->key_id())
+	if (verb == "remove" && link->previous_key_id() == change.key_id())
 		if (const auto count = std::erase_if(members, lacks_new_key))
 			warnings.push_back(
 				text(count, " members are excluded until they restart with the new key"));
 	std::vector<fabric::NodeId> others;
 	for (const fabric::Member &member : members) {
-		if (const auto checked = check_member(**link, member, *change); !checked)
-			return tl::unexpected(checked.error());
+		NW_TRY(check_member(*link, member, change));
 		if (&member != &members.front())
 			others.push_back(member.node);
 	}
-	if (const auto changed = (*link)->change_ring(*change); !changed)
-		return tl::unexpected(changed.error());
-	log::info(text("fabric ", fabric, ": key ", fabric::name_of_key(change->key_id()), ": ", verb));
+	NW_TRY(link->change_ring(change));
+	log::info(text("fabric ", fabric, ": key ", fabric::name_of_key(change.key_id()), ": ", verb));
 	v1::gossip::Direct message;
-	*message.mutable_ring_change() = *change;
-	const auto answers = messages_.request(**link, others, message, ring_change_timeout);
+	*message.mutable_ring_change() = change;
+	const auto answers = messages_.request(*link, others, message, ring_change_timeout);
 	for (std::size_t i = 0; i < answers.size(); i++)
 		if (const auto &answer = answers[i]; !answer || answer->status() != 200)
 			return fail(ErrorKind::unavailable,
 				    text("fabric ", fabric, ": member ", name_of(members[i + 1]), ": ",
 					 answer ? printable(answer->body()) : "no answer",
 					 "; the fabric goes on: repeat this step"));
-	return Step{change->key_id(), members.size(), std::move(warnings)};
+	return Step{change.key_id(), members.size(), std::move(warnings)};
 }
 
 void KeyRotation::send_primary(Link &link, fabric::NodeId member, const std::string &primary)

@@ -177,29 +177,26 @@ Result<> Link::join(const Discovery::Place &place)
 	leave();
 	const std::lock_guard ring_lock(ring_mutex_);
 	const auto keys = make_private_directory(options_.directory).and_then([&] { return load_keys(); });
-	const auto node_key = keys.and_then(
-		[&](const auto &) { return start_node_key(options_.secrets.files, config().node_key_path); });
-	if (!node_key)
-		return tl::unexpected(node_key.error());
+	const auto node_key = NW_TRY(keys.and_then([&](const auto &) {
+		return start_node_key(options_.secrets.files, config().node_key_path);
+	}));
 	fabric::Settings settings = options_.settings;
 	std::ranges::transform(maps_, std::back_inserter(settings.maps), &DeclaredMap::settings);
 	settings.fabric = config().name;
 	settings.shared_keys = *keys;
-	settings.node_key = *node_key;
+	settings.node_key = node_key;
 	settings.event_key = {trust_.own().public_key, trust_.own().private_pkcs8};
 	settings.endpoint = place.endpoint;
 	trust_.allow_key_trust(options_.allows_key_trust(config().name));
-	settings.about = about(node_key->public_key);
+	settings.about = about(node_key.public_key);
 	settings.requires_same_release = config().requires_same_release;
 	settings.uses_datagrams = !config().is_tcp_only;
 	settings.compresses = config().compresses;
-	auto started = fabric::Service::start(
+	auto started = NW_TRY(fabric::Service::start(
 		std::move(settings), {config().bind, config().data_bind, place.websocket, config().is_strict},
-		*this);
-	if (!started)
-		return tl::unexpected(started.error());
-	(*started)->call([this, saved = options_.saved_events(config().name),
-			  deleted = options_.saved_tombstones()](Fabric &member) {
+		*this));
+	started->call([this, saved = options_.saved_events(config().name),
+		       deleted = options_.saved_tombstones()](Fabric &member) {
 		is_restoring_ = true;
 		for (const std::string &record : saved)
 			member.restore(record);
@@ -209,10 +206,10 @@ Result<> Link::join(const Discovery::Place &place)
 	});
 	place_ = place;
 	log::info(text("fabric ", config().name, ": member ",
-		       fabric::name_of_node(fabric::node_of(node_key->public_key)), " at ",
+		       fabric::name_of_node(fabric::node_of(node_key.public_key)), " at ",
 		       format_endpoint(place.endpoint)));
 	const std::lock_guard lock(mutex_);
-	service_ = std::move(*started);
+	service_ = std::move(started);
 	return {};
 }
 

@@ -73,9 +73,10 @@ public:
 	[[nodiscard]] Result<std::shared_ptr<fabric::Service>> service() const; // fails with unavailable
 	// `task` takes the Fabric and returns a Result.
 	template <typename Task>
-	auto call(const Task &task) const
+	std::invoke_result_t<Task, fabric::Fabric &> call(const Task &task) const
 	{
-		return service().and_then([&](const auto &running) { return running->call(task); });
+		const auto running = NW_TRY(service());
+		return running->call(task);
 	}
 	// Never waits for the fabric's thread. The task is dropped while this node is no member.
 	void post(std::function<void(fabric::Fabric &)> task) const;

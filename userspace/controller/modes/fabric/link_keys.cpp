@@ -43,10 +43,7 @@ Result<std::vector<std::string>> Link::load_keys()
 {
 	if (!keys_) {
 		const SecretSources &secrets = options_.secrets;
-		auto loaded = SharedKeys::load(secrets, config(), key_path("ring"));
-		if (!loaded)
-			return tl::unexpected(loaded.error());
-		keys_ = std::move(*loaded);
+		keys_ = NW_TRY(SharedKeys::load(secrets, config(), key_path("ring")));
 		const auto last =
 			secrets.files.read(key_path("last")).and_then([&](const std::string &envelope) {
 				return crypto::unseal(secrets.sealing, envelope);
@@ -124,10 +121,9 @@ Result<> Link::change_ring(const v1::gossip::RingChange &change)
 			member.set_about(trust_.about(member.members().front().public_key, options_.node_id));
 		});
 	};
-	return call(apply).and_then([&] {
-		save_last_keys();
-		return keys_->save(options_.secrets, key_path("ring"));
-	});
+	NW_TRY(call(apply));
+	save_last_keys();
+	return keys_->save(options_.secrets, key_path("ring"));
 }
 
 void Link::look_for_old_keys()

@@ -30,9 +30,10 @@ public:
 	[[nodiscard]] Result<Link *> find(const std::string &fabric) const; // fails with not_found
 	// Runs Link::call() on the link of that fabric.
 	template <typename Task>
-	auto call(const std::string &fabric, const Task &task) const
+	std::invoke_result_t<Task, fabric::Fabric &> call(const std::string &fabric, const Task &task) const
 	{
-		return find(fabric).and_then([&](const Link *link) { return link->call(task); });
+		const auto link = NW_TRY(find(fabric));
+		return link->call(task);
 	}
 
 	// After start(), the links fetch the events and entries that this node has missed.

@@ -27,14 +27,13 @@ Result<std::string> key_of(const SecretSources &sources, const std::string &writ
 	const auto name = secret_name_of(written);
 	if (!name)
 		return fabric::parse_shared_key(written);
-	return find_secret(sources, *name).and_then([&](const std::string &saved) {
-		std::string converted;
-		return utf8_of(saved, converted)
-			.and_then(fabric::parse_shared_key)
-			.map_error([&](const Error &error) {
-				return Error{error.kind, text("secret ", *name, ": ", error.what)};
-			});
-	});
+	const auto saved = NW_TRY(find_secret(sources, *name));
+	std::string converted;
+	return utf8_of(saved, converted)
+		.and_then(fabric::parse_shared_key)
+		.map_error([&](const Error &error) {
+			return Error{error.kind, text("secret ", *name, ": ", error.what)};
+		});
 }
 
 // A secret with hosts goes only to those hosts.
@@ -64,14 +63,11 @@ Result<std::string> find_secret(const SecretSources &sources, const std::string 
 			       [](char c) { return c == '-' ? '_' : static_cast<char>(std::toupper(c)); });
 	if (const char *value = sources.environment(variable.c_str()))
 		return value;
-	return sources.store.get(text(records::key::secrets, name))
-		.and_then([&](const auto &record) -> Result<std::string> {
-			if (record)
-				return bare_value(sources.sealing, name, record->value);
-			return fail(ErrorKind::not_found,
-				    text("secret ", name, " is not in ", looked_at, '$', variable,
-					 " or the Store: `neuwerkctl secret set ", name, " FILE`"));
-		});
+	const auto record = NW_TRY(sources.store.get(text(records::key::secrets, name)));
+	if (record)
+		return bare_value(sources.sealing, name, record->value);
+	return fail(ErrorKind::not_found, text("secret ", name, " is not in ", looked_at, '$', variable,
+					       " or the Store: `neuwerkctl secret set ", name, " FILE`"));
 }
 
 Result<SharedKeys> SharedKeys::load(const SecretSources &sources, const FabricConfig &config,
@@ -79,11 +75,9 @@ Result<SharedKeys> SharedKeys::load(const SecretSources &sources, const FabricCo
 {
 	SharedKeys keys;
 	for (const std::string &written : config.keys) {
-		auto key = key_of(sources, written);
-		if (!key)
-			return tl::unexpected(key.error());
-		if (std::ranges::count(keys.configured, *key) == 0)
-			keys.configured.push_back(std::move(*key));
+		auto key = NW_TRY(key_of(sources, written));
+		if (std::ranges::count(keys.configured, key) == 0)
+			keys.configured.push_back(std::move(key));
 	}
 	keys.ring = keys.configured;
 	const auto saved = sources.files.read(path).and_then(

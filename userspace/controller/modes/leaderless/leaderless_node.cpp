@@ -117,11 +117,12 @@ Result<> LeaderlessNode::merge()
 		return tl::unexpected(status().error());
 	if (mode_ == Mode::off)
 		return fabric_.set_separate(false);
-	return replication_->join(true).and_then([this] { return fabric_.set_separate(false); }).map([this] {
-		mode_ = Mode::joined;
-		if (replication_->await(first_peer_timeout, &RecordsStatus::has_peer).has_peer())
-			replication_->await(first_peer_timeout, &RecordsStatus::has_fetched_all);
-	});
+	NW_TRY(replication_->join(true));
+	NW_TRY(fabric_.set_separate(false));
+	mode_ = Mode::joined;
+	if (replication_->await(first_peer_timeout, &RecordsStatus::has_peer).has_peer())
+		replication_->await(first_peer_timeout, &RecordsStatus::has_fetched_all);
+	return {};
 }
 
 void LeaderlessNode::drain()

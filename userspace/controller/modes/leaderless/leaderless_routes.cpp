@@ -90,16 +90,14 @@ api::Response no_content(const Result<> &result)
 
 Result<> LeaderlessNode::acknowledge(const std::string &author)
 {
-	return status().and_then([&](const RecordsStatus &now) {
-		return write_changes(cluster_.store(), author, acknowledge_conflicts(now, author));
-	});
+	const auto now = NW_TRY(status());
+	return write_changes(cluster_.store(), author, acknowledge_conflicts(now, author));
 }
 
 Result<> LeaderlessNode::forget(const std::string &author, const std::string &member)
 {
-	return status().and_then([&](const RecordsStatus &now) {
-		return write_changes(cluster_.store(), author, forget_member(now, member));
-	});
+	const auto now = NW_TRY(status());
+	return write_changes(cluster_.store(), author, forget_member(now, member));
 }
 
 void LeaderlessNode::add_routes(api::Routes &routes, api::Services &services)

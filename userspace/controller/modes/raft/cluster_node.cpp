@@ -69,23 +69,17 @@ void ClusterNode::add_routes(api::Routes &routes, api::Services &services)
 
 Result<> ClusterNode::open_store()
 {
-	if (auto complete = check_restored(context_.config); !complete)
-		return complete;
-	auto key = crypto::load_or_create_sealing_key(context_.config.paths.state + "/secret.key");
-	if (!key)
-		return tl::unexpected(key.error());
-	local_key_ = std::move(*key);
+	NW_TRY(check_restored(context_.config));
+	local_key_ = NW_TRY(crypto::load_or_create_sealing_key(context_.config.paths.state + "/secret.key"));
 	if (!context_.config.cluster)
 		return open_standalone_store(context_, local_key_)
 			.map([this](std::unique_ptr<state::Store> store) {
 				standalone_store_ = std::move(store);
 			});
-	auto membership = open_membership(context_, local_key_, [this](const Error &error) {
+	auto membership = NW_TRY(open_membership(context_, local_key_, [this](const Error &error) {
 		set_damage(text(error.what, "; set aside, this node rejoins the cluster"));
-	});
-	if (!membership)
-		return tl::unexpected(membership.error());
-	membership_ = std::move(*membership);
+	}));
+	membership_ = std::move(membership);
 	log::info(text("member of cluster ", membership_->identity().cluster_id, " as node ",
 		       membership_->identity().node_id));
 	return {};
@@ -100,19 +94,13 @@ Result<> ClusterNode::open_records()
 		}
 		return opened;
 	}
-	auto node_id = membership_ ? Result<std::string>(membership_->identity().node_id)
-				   : load_or_generate_node_id(context_.files,
-							      context_.config.paths.state + "/node_id");
-	if (!node_id)
-		return tl::unexpected(node_id.error());
-	node_id_ = std::move(*node_id);
-	if (auto imported = import_legacy_state(context_, *this, policy_.controller()); !imported)
-		return imported;
-	auto identity =
-		retry_write([this] { return identity::Identity::open(store(), sealing(), context_.now_ms); });
-	if (!identity)
-		return tl::unexpected(identity.error());
-	identity_ = std::move(*identity);
+	node_id_ = NW_TRY(membership_ ? Result<std::string>(membership_->identity().node_id)
+				      : load_or_generate_node_id(context_.files,
+								 context_.config.paths.state + "/node_id"));
+	NW_TRY(import_legacy_state(context_, *this, policy_.controller()));
+	auto identity = NW_TRY(retry_write(
+		[this] { return identity::Identity::open(store(), sealing(), context_.now_ms); }));
+	identity_ = std::move(identity);
 	watch_records();
 	if (context_.config.subscription)
 		return {}; // The store of a data plane holds tokens and settings, but no policy.

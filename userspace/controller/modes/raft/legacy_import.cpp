@@ -35,22 +35,18 @@ Result<> import_legacy_state(Context &context, ClusterNode &node, const PolicyCo
 						[](PolicyState &&state) { return std::move(state.record); });
 				},
 			.changes = [&](const PolicyRecord &record) -> Result<std::vector<state::Operation>> {
-				const auto before = records.read();
-				if (!before)
-					return tl::unexpected(before.error());
+				const auto before = NW_TRY(records.read());
 				PolicyRecord next = record;
-				next.revision = before->record.revision + 1;
-				return records.changes(*before, next, std::nullopt);
+				next.revision = before.record.revision + 1;
+				return records.changes(before, next, std::nullopt);
 			}}};
-	const auto report = node.retry_write(
-		[&] { return migration::take_over(order, context.files, node.store(), node.sealing()); });
-	if (!report)
-		return tl::unexpected(report.error());
-	if (report->skipped_reason)
-		log::info(text("migration skipped: ", *report->skipped_reason));
-	if (report->migrated)
-		log::info(text("migration: took over ", config.paths.state, ": ", to_json(*report)));
-	for (const std::string &warning : report->warnings)
+	const auto report = NW_TRY(node.retry_write(
+		[&] { return migration::take_over(order, context.files, node.store(), node.sealing()); }));
+	if (report.skipped_reason)
+		log::info(text("migration skipped: ", *report.skipped_reason));
+	if (report.migrated)
+		log::info(text("migration: took over ", config.paths.state, ": ", to_json(report)));
+	for (const std::string &warning : report.warnings)
 		log::warning("migration: " + warning);
 	return {};
 }

@@ -144,25 +144,18 @@ Result<std::unique_ptr<Membership>> Membership::open(Options given)
 		return compare_clocks(ahead_ms).correction_ms;
 	};
 	options.certificate_life_s = config.certificate_life_s;
-	auto root = cluster::RootKey::of(self->sealing_.secret);
-	if (!root)
-		return tl::unexpected(root.error());
-	options.root_key.emplace(std::move(*root));
+	auto root = NW_TRY(cluster::RootKey::of(self->sealing_.secret));
+	options.root_key.emplace(std::move(root));
 	options.on_forwarded = [raw = self.get()](const cluster::ForwardedRequest &request) {
 		return raw->answer(request);
 	};
 	options.policy = [raw = self.get()] { return raw->policy_.own(); };
-	auto member = cluster::Member::start(std::move(options), given.files);
-	if (!member)
-		return tl::unexpected(member.error());
-	self->member_ = std::move(*member);
+	self->member_ = NW_TRY(cluster::Member::start(std::move(options), given.files));
 	while (!self->member_->has_records())
 		if (!given.wait(records_period))
 			return fail(ErrorKind::unavailable, "stopped before the cluster's records came");
-	const auto key = self->member_->root_key();
-	if (!key)
-		return tl::unexpected(key.error());
-	self->sealing_.secret = std::string(key->bytes());
+	const auto key = NW_TRY(self->member_->root_key());
+	self->sealing_.secret = std::string(key.bytes());
 	return self;
 }
 
@@ -282,9 +275,7 @@ ClusterHealth Membership::health() const
 
 Result<api::ClusterState> Membership::state() const
 {
-	const auto members = member_->administration().members();
-	if (!members)
-		return tl::unexpected(members.error());
+	const auto members = NW_TRY(member_->administration().members());
 	const auto plan = member_->administration().plan(); // a fault is one of warnings()
 	const consensus::Status status = member_->store().status();
 	api::ClusterState state;
@@ -300,7 +291,7 @@ Result<api::ClusterState> Membership::state() const
 	state.lag_limit_entries = cluster::caught_up_entries;
 	state.plan = plan && !plan->empty() ? *plan : member_->administration().ca_rotation();
 	const Own own{.clock_offset_ms = clock().offset_ms, .policy = policy_.own()};
-	for (const cluster::MemberView &view : *members)
+	for (const cluster::MemberView &view : members)
 		state.nodes.push_back(node_of(view, own));
 	state.policy_revision = std::max(own.policy.known, newest_peer_revision(*member_));
 	state.removed = member_->administration().removed().value_or(std::vector<std::string>{});
@@ -398,8 +389,7 @@ Result<std::string> Membership::administer(const std::string &verb, const std::s
 	if (verb == "plan-clear")
 		return administration.plan_clear(actor);
 	if (verb == "cert-renew") {
-		if (const auto renewed = member_->renew_certificate(); !renewed)
-			return tl::unexpected(renewed.error());
+		NW_TRY(member_->renew_certificate());
 		return json::serialize(
 			json::object{{"expires", format_time(member_->certificate_ends_s() * ms_per_s)}});
 	}
@@ -417,16 +407,14 @@ Result<api::Response> Membership::pass(const std::string &node_id, const api::Pa
 	request.peer = passed.request.peer;
 	request.is_local = passed.is_local;
 	request.is_retryable = passed.is_retryable;
-	auto reply = member_->forward(node_id, request);
-	if (!reply)
-		return tl::unexpected(reply.error());
-	api::Response response{.status = reply->status,
-			       .body = std::move(reply->body),
-			       .content_type = std::move(reply->content_type),
-			       .headers = std::move(reply->headers),
+	auto reply = NW_TRY(member_->forward(node_id, request));
+	api::Response response{.status = reply.status,
+			       .body = std::move(reply.body),
+			       .content_type = std::move(reply.content_type),
+			       .headers = std::move(reply.headers),
 			       .stream = nullptr};
-	if (reply->stream)
-		response.stream = as_source(std::move(reply->stream));
+	if (reply.stream)
+		response.stream = as_source(std::move(reply.stream));
 	return response;
 }
 
@@ -435,16 +423,13 @@ Result<std::string> Membership::address_of(const std::string &node_id)
 {
 	api::PassedRequest question{.method = "GET", .request = {}, .is_local = true};
 	question.request.path = "/api/v1/cluster/info";
-	const auto answer = pass(node_id, question);
-	if (!answer)
-		return tl::unexpected(answer.error());
+	const auto answer = NW_TRY(pass(node_id, question));
 	boost::system::error_code error;
-	const json::value info = json::parse(answer->body, error);
+	const json::value info = json::parse(answer.body, error);
 	const auto *address = error ? nullptr : info.find_pointer("/external_url", error);
 	if (!address || !address->is_string())
-		return fail(
-			ErrorKind::unavailable,
-			text("node ", node_id, " does not say where its API is: status ", answer->status));
+		return fail(ErrorKind::unavailable,
+			    text("node ", node_id, " does not say where its API is: status ", answer.status));
 	return std::string(address->get_string());
 }
 

@@ -68,11 +68,8 @@ Result<> rename_empty_databases(const std::string &directory)
 		if (stat(path.c_str(), &file) == 0 && file.st_size != 0)
 			return {};
 	for (const std::string &path : {log, records}) {
-		const auto aside = storage::set_aside(path, unix_ms());
-		if (!aside)
-			return tl::unexpected(aside.error());
-		log::warning(
-			text(path, " is empty: set aside as ", *aside, "; starting with an empty store"));
+		const auto aside = NW_TRY(storage::set_aside(path, unix_ms()));
+		log::warning(text(path, " is empty: set aside as ", aside, "; starting with an empty store"));
 	}
 	return {};
 }
@@ -105,13 +102,10 @@ Result<> provide_token(const Config &config, Files &files)
 Result<std::unique_ptr<state::Store>> open_standalone_store(Context &context,
 							    const crypto::SealingKey &sealing)
 {
-	const auto options = store_options(context);
-	if (!options)
-		return tl::unexpected(options.error());
-	if (const auto renamed = rename_empty_databases(options->directory); !renamed)
-		return tl::unexpected(renamed.error());
+	const auto options = NW_TRY(store_options(context));
+	NW_TRY(rename_empty_databases(options.directory));
 	Result<std::unique_ptr<state::Store>> store;
-	run_blocking(context.loop, [&] { store = state::Store::open(*options); });
+	run_blocking(context.loop, [&] { store = state::Store::open(options); });
 	if (!store && store.error().kind == ErrorKind::corrupt)
 		return fail(ErrorKind::corrupt, text(store.error().what, "; ", cluster::way_out));
 	if (!store)
@@ -122,11 +116,8 @@ Result<std::unique_ptr<state::Store>> open_standalone_store(Context &context,
 Result<std::unique_ptr<Membership>> open_membership(Context &context, const crypto::SealingKey &sealing,
 						    const std::function<void(const Error &)> &on_damage)
 {
-	const auto options = store_options(context);
-	if (!options)
-		return tl::unexpected(options.error());
-	if (const auto provided = provide_token(context.config, context.files); !provided)
-		return tl::unexpected(provided.error());
+	const auto options = NW_TRY(store_options(context));
+	NW_TRY(provide_token(context.config, context.files));
 	std::promise<void> stop;
 	const auto sleep = [stopped = stop.get_future().share()](std::chrono::milliseconds time) {
 		return stopped.wait_for(time) == std::future_status::timeout;
@@ -142,19 +133,17 @@ Result<std::unique_ptr<Membership>> open_membership(Context &context, const cryp
 	auto opening = std::async(std::launch::async, [&]() -> Result<std::unique_ptr<Membership>> {
 		Joining joining({.files = context.files,
 				 .config = context.config,
-				 .store = *options,
+				 .store = options,
 				 .now_ms = unix_ms,
 				 .wait = sleep,
 				 .on_waiting = on_waiting});
-		const auto cluster = joining.settle();
-		if (!cluster)
-			return tl::unexpected(cluster.error());
+		const auto cluster = NW_TRY(joining.settle());
 		const auto wait = [&](std::chrono::milliseconds time) {
 			joining.check_reachability(context.clock.now());
 			return sleep(time);
 		};
 		auto membership = Membership::open(
-			{context.files, *cluster, *options, sealing, unix_ms, wait, on_damage, on_waiting});
+			{context.files, cluster, options, sealing, unix_ms, wait, on_damage, on_waiting});
 		if (membership)
 			joining.finish();
 		return membership;

@@ -31,9 +31,8 @@ public:
 	{
 		// No rule refers to a table that does not exist yet.
 		is_copying_ = is_copying_ && (!nodes().empty() || file_.reserve_nodes(node_count));
-		return file_.reserve_nodes(is_copying_ ? node_count : 0).and_then([&] {
-			return primary_.grow(node_count);
-		});
+		NW_TRY(file_.reserve_nodes(is_copying_ ? node_count : 0));
+		return primary_.grow(node_count);
 	}
 	Result<> wait_for_readers() override
 	{

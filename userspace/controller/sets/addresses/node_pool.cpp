@@ -82,8 +82,7 @@ void NodePool::mark_tree(Ref ref, bool is_ipv6)
 
 Result<> NodePool::collect()
 {
-	if (auto waited = memory_.wait_for_readers(); !waited)
-		return waited;
+	NW_TRY(memory_.wait_for_readers());
 	memberships_.clear();
 	is_marked_.assign(NW_SET_FIRST_TREE_NODE, true);
 	is_marked_.resize(std::max(nodes_.size(), is_marked_.size()));

@@ -33,16 +33,15 @@ SetStore::SetStore(dataplane::SetMemory &memory, const Clock &clock, std::size_t
 
 Result<> SetStore::replace(const std::string &name, std::vector<Entry> content)
 {
-	if (auto valid = check(name, content); !valid)
-		return valid;
+	NW_TRY(check(name, content));
 	std::erase_if(content, [now = clock_.now()](const Entry &entry) { return entry.expiry <= now; });
 	return apply(name, sets_[name].entries.difference_to(std::move(content)));
 }
 
 Result<> SetStore::update(const std::string &name, std::vector<Entry> add, std::vector<Entry> remove)
 {
-	if (auto valid = check(name, add).and_then([&] { return check(name, remove); }); !valid)
-		return valid;
+	NW_TRY(check(name, add));
+	NW_TRY(check(name, remove));
 	const Set &set = sets_[name];
 	if (set.is_inherited)
 		return set_error(ErrorKind::conflict, name, "it needs its full content after a restart");
@@ -104,8 +103,7 @@ Result<> SetStore::check(const std::string &name, std::span<const Entry> entries
 	if (name.empty() || name.size() >= NW_SET_NAME_BYTES || printable(name) != name)
 		return set_error(ErrorKind::invalid_argument, name,
 				 text("a name has 1 to ", NW_SET_NAME_BYTES - 1, " printable bytes"));
-	if (auto fits = check_count(name, entries.size()); !fits)
-		return fits;
+	NW_TRY(check_count(name, entries.size()));
 	for (const Entry &entry : entries)
 		if (const auto &[address, length] = entry.network;
 		    length > address.bit_count() || Network::around(address, length) != entry.network)

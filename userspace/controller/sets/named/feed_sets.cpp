@@ -152,8 +152,7 @@ Result<> FeedSets::write_all(const Lists &lists, std::int64_t now_s)
 		}
 		next.states[feed] = std::make_shared<const FeedState>(std::move(state));
 	}
-	if (auto replaced = file_.replace_names(words); !replaced)
-		return replaced;
+	NW_TRY(file_.replace_names(words));
 	for (const auto &states : {next.states, enforced()->states})
 		for (const auto &[feed, state] : states)
 			next.changes[feed] = {next.version, next.version};
@@ -171,17 +170,14 @@ Result<> FeedSets::write_difference(const std::string &feed, const SharedList &l
 		next.states.contains(feed) ? next.states.at(feed) : std::make_shared<const FeedState>();
 	FeedChange change;
 	FeedState state = old->after(list ? list : FeedState().list, now_s, change);
-	if (auto fits = next.check_size(feed, counts_of(state).first, counts_of(state).second); !fits)
-		return fits;
+	NW_TRY(next.check_size(feed, counts_of(state).first, counts_of(state).second));
 	are_sets_known_ = false;
 	std::vector<SetFile::NameWord> added, removed;
 	for (const auto &[key, items] : change) {
 		const auto id = old->subsets.contains(key) ? old->subsets.at(key).id
 							   : writer_.replace(set_name(feed, key), {});
-		if (auto written = id.and_then(
-			    [&](SetId) { return writer_.add(set_name(feed, key), items.added.networks); });
-		    !written)
-			return written;
+		NW_TRY(id.and_then(
+			[&](SetId) { return writer_.add(set_name(feed, key), items.added.networks); }));
 		if (state.subsets.contains(key))
 			state.subsets.at(key).id = *id;
 		add_words(*id, items.added, added);
@@ -191,9 +187,7 @@ Result<> FeedSets::write_difference(const std::string &feed, const SharedList &l
 		    large_change_count)
 			expect_free_memory();
 	}
-	if (auto changed = added.empty() && removed.empty() ? Result<>() : file_.change_names(added, removed);
-	    !changed)
-		return changed;
+	NW_TRY(added.empty() && removed.empty() ? Result<>() : file_.change_names(added, removed));
 	// A compilation also makes DNS grants and open connections follow the new names.
 	next.changes[feed].for_sources = ++next.version;
 	if (!added.empty() || !removed.empty() || state.parts() != old->parts())
@@ -207,8 +201,7 @@ Result<> FeedSets::write_difference(const std::string &feed, const SharedList &l
 		next.states.erase(feed);
 	publish(std::move(next));
 	for (const auto &[key, items] : change)
-		if (auto written = writer_.remove(set_name(feed, key), items.removed.networks); !written)
-			return written;
+		NW_TRY(writer_.remove(set_name(feed, key), items.removed.networks));
 	are_sets_known_ = true;
 	return {};
 }

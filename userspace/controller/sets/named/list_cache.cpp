@@ -19,13 +19,11 @@ Result<> write_list(storage::Statement &insert, std::int64_t kind, const std::st
 		if (saved ? saved->parts.at(index) == part : part.text().empty() && index != head_index)
 			continue;
 		const std::string packed = zstd::compress(part.text(), zstd::Level::fast);
-		if (auto done = insert.bind(1, kind)
-					.bind_text(2, name)
-					.bind(3, static_cast<std::int64_t>(index))
-					.bind(4, packed)
-					.run();
-		    !done)
-			return done;
+		NW_TRY(insert.bind(1, kind)
+			       .bind_text(2, name)
+			       .bind(3, static_cast<std::int64_t>(index))
+			       .bind(4, packed)
+			       .run());
 	}
 	return {};
 }
@@ -55,20 +53,18 @@ Result<> ListCache::open()
 
 Result<> ListCache::read()
 {
-	auto rows = database_.value().prepare(
-		"SELECT kind, list, part, zstd, (SELECT time_s FROM saved) FROM parts");
-	if (!rows)
-		return tl::unexpected(rows.error());
+	auto rows = NW_TRY(database_.value().prepare(
+		"SELECT kind, list, part, zstd, (SELECT time_s FROM saved) FROM parts"));
 	std::map<std::pair<std::size_t, std::string>, Parts> found;
 	Result<bool> has_row;
-	while ((has_row = rows->step()) && *has_row) {
-		const auto kind = static_cast<std::size_t>(rows->integer(0)),
-			   index = static_cast<std::size_t>(rows->integer(2));
-		auto content = zstd::decompress_at_most(rows->bytes(3), part_limit_bytes);
+	while ((has_row = rows.step()) && *has_row) {
+		const auto kind = static_cast<std::size_t>(rows.integer(0)),
+			   index = static_cast<std::size_t>(rows.integer(2));
+		auto content = zstd::decompress_at_most(rows.bytes(3), part_limit_bytes);
 		if (!content || kind >= list_kinds.size() || index >= part_count)
 			return fail(ErrorKind::corrupt, text(path_, ": a row is damaged"));
-		found[{kind, std::string(rows->bytes(1))}].at(index) = Part(std::move(*content));
-		saved_.saved_s = rows->integer(4);
+		found[{kind, std::string(rows.bytes(1))}].at(index) = Part(std::move(*content));
+		saved_.saved_s = rows.integer(4);
 	}
 	return has_row.map([&](bool) {
 		for (auto &[key, parts] : found)
@@ -119,8 +115,7 @@ Result<> ListCache::save(const CachedLists &current)
 				 std::abs(current.saved_s - saved_.saved_s) >= time_period_s;
 	if (current.lists == saved_.lists && !is_time_due)
 		return {};
-	if (auto opened = open(); !opened)
-		return opened;
+	NW_TRY(open());
 	storage::Database &database = database_.value();
 	// Checkpoints are too rare for a feed, which may not change again for days.
 	const bool has_new_feeds = current.of(ListKind::feed) != saved_.of(ListKind::feed);

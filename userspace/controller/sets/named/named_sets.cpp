@@ -248,8 +248,8 @@ Result<> NamedSets::catch_up(const std::stop_token &stop)
 	while (outcome.wait_for(stop_poll_period) != std::future_status::ready)
 		if (stop.stop_requested())
 			return {};
-	return outcome.get().and_then(
-		[&] { return selectors_.sync(active_policy().get()).map([](bool) {}); });
+	NW_TRY(outcome.get());
+	return selectors_.sync(active_policy().get()).map([](bool) {});
 }
 
 // While compilations fail, only the addresses that need none follow their objects.

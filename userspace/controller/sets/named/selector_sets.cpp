@@ -236,8 +236,7 @@ Result<bool> SelectorSets::sync(const policy::Resolved *active)
 	for (const bool adds : {true, false}) {
 		std::ranges::reverse(by_size);
 		for (Combination *combination : by_size)
-			if (const auto written = write(*combination, ready, adds); !written)
-				return tl::unexpected(written.error());
+			NW_TRY(write(*combination, ready, adds));
 	}
 	for (const Address &address : ready)
 		changed_.erase(address);

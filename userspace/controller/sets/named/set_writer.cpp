@@ -48,8 +48,7 @@ Result<> SetWriter::update(const std::string &name, std::span<const Network> net
 			return adds ? store.update(prefix_ + name, std::move(entries), {})
 				    : store.update(prefix_ + name, {}, std::move(entries));
 		};
-		if (auto written = locked_(write); !written)
-			return written;
+		NW_TRY(locked_(write));
 	}
 	return {};
 }

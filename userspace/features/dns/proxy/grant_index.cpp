@@ -61,10 +61,8 @@ Result<bool> GrantIndex::record(Host &host, const Grants::Answered &answered, st
 	eviction_.make_room(host, answered.addresses, now_s);
 	for (const Address &address : answered.addresses) {
 		entry.address = address;
-		auto merged = table_.merge(host, entry, true);
-		if (!merged)
-			return merged;
-		is_new |= *merged;
+		auto merged = NW_TRY(table_.merge(host, entry, true));
+		is_new |= merged;
 	}
 	if (answered.undelivered && (!host.membership->sets.empty() || !host.membership->denials.empty()))
 		take_undelivered(host, answered, has_new_alias);

@@ -156,14 +156,8 @@ Result<bool> Prefetcher::record(const GrantPolicy &policy, Lookups::iterator loo
 		const auto addresses = is_denied_alias ? std::span<const Address>() : answer.addresses;
 		if (addresses.empty() && targets.empty())
 			continue;
-		if (const Result<> bound = grants_.bind({policy,
-							 {.group = group},
-							 name,
-							 addresses,
-							 answer.address_ttl_s,
-							 answer.aliases});
-		    !bound)
-			return tl::unexpected(bound.error());
+		NW_TRY(grants_.bind(
+			{policy, {.group = group}, name, addresses, answer.address_ttl_s, answer.aliases}));
 		has_address |= !addresses.empty();
 	}
 	return has_address;

@@ -18,13 +18,11 @@ Result<Items> fetch_list(const CodeFlow &flow, std::string_view name, const std:
 	const std::string url = text(flow.endpoints.userinfo, '/', name);
 	Items items;
 	for (std::size_t page = 1; page <= page_limit_count; page++) {
-		const auto body = api::get_from_provider(
+		const auto body = NW_TRY(api::get_from_provider(
 			flow.provider, text(url, "?per_page=", page_item_count, "&page=", page),
-			access_token);
-		if (!body)
-			return tl::unexpected(body.error());
+			access_token));
 		boost::system::error_code error;
-		const json::value list = json::parse(*body, error);
+		const json::value list = json::parse(body, error);
 		if (!list.is_array())
 			return fail(ErrorKind::unavailable, text(url, " returned no JSON array"));
 		for (const json::value &item : list.get_array())
@@ -58,13 +56,11 @@ void add_email(Claims &claims, const Items &addresses, const SsoProvider &provid
 Result<> add_groups(Claims &claims, const CodeFlow &flow, const std::string &access_token)
 {
 	const auto organisations = fetch_list(flow, "orgs", access_token);
-	const auto teams = organisations ? fetch_list(flow, "teams", access_token) : organisations;
-	if (!teams)
-		return tl::unexpected(teams.error());
+	const auto teams = NW_TRY(organisations ? fetch_list(flow, "teams", access_token) : organisations);
 	json::array &groups = claims["groups"].emplace_array();
 	for (const json::object &organisation : *organisations)
 		groups.emplace_back(claim_text(organisation, "login"));
-	for (const json::object &team : *teams)
+	for (const json::object &team : teams)
 		groups.emplace_back(claim_text(team, "organization.login") + '/' + claim_text(team, "slug"));
 	return {};
 }
@@ -73,10 +69,9 @@ Result<> add_groups(Claims &claims, const CodeFlow &flow, const std::string &acc
 
 Result<Claims> github_claims(const CodeFlow &flow, const std::string &access_token)
 {
-	const auto body = api::get_from_provider(flow.provider, flow.endpoints.userinfo, access_token);
-	if (!body)
-		return tl::unexpected(body.error());
-	const json::object user = json_fields::object_of(*body).value_or(json::object());
+	const auto body =
+		NW_TRY(api::get_from_provider(flow.provider, flow.endpoints.userinfo, access_token));
+	const json::object user = json_fields::object_of(body).value_or(json::object());
 	const std::string id = claim_text(user, "id");
 	Claims claims{{"sub", id}, {"id", id}, {"login", claim_text(user, "login")}};
 	Result<> added = uses_groups(flow.provider) ? add_groups(claims, flow, access_token) : Result<>();

@@ -32,10 +32,8 @@ Result<std::string> id_of(const Call &call)
 
 Result<SsoProvider> find(Services &services, const Call &call)
 {
-	const auto id = id_of(call);
-	if (!id)
-		return tl::unexpected(id.error());
-	return find_sso_provider(services.store, *id);
+	const auto id = NW_TRY(id_of(call));
+	return find_sso_provider(services.store, id);
 }
 
 Response show(const Result<SsoProvider> &provider)
@@ -90,47 +88,36 @@ Response show_all(Services &services)
 
 Result<SsoProvider> create(Services &services, const Call &call, state::Session &session)
 {
-	auto provider = read_new_provider(call.request.body, services.sealing);
-	if (!provider)
-		return provider;
-	const auto there = session.list(records::key::sso_providers);
-	if (!there)
-		return tl::unexpected(there.error());
-	if (there->size() >= records::sso_provider_limit_count)
+	auto provider = NW_TRY(read_new_provider(call.request.body, services.sealing));
+	const auto there = NW_TRY(session.list(records::key::sso_providers));
+	if (there.size() >= records::sso_provider_limit_count)
 		return fail(ErrorKind::resource_exhausted,
-			    text("sso providers: there are ", there->size(), " already, the limit is ",
+			    text("sso providers: there are ", there.size(), " already, the limit is ",
 				 records::sso_provider_limit_count, ": delete some"));
-	provider->id = crypto::random_uuid();
-	provider->created_at = provider->updated_at = format_time(services.now_ms());
-	const std::string key = records::sso_provider_key(provider->id);
-	const auto written = session.write({state::require(key, 0), state::put(key, record_of(*provider))});
-	if (!written)
-		return tl::unexpected(written.error());
+	provider.id = crypto::random_uuid();
+	provider.created_at = provider.updated_at = format_time(services.now_ms());
+	const std::string key = records::sso_provider_key(provider.id);
+	NW_TRY(session.write({state::require(key, 0), state::put(key, record_of(provider))}));
 	return provider;
 }
 
 // A missing provider is reported before the body is validated.
 Result<SsoProvider> update(Services &services, const Call &call, state::Session &session)
 {
-	const auto id = id_of(call);
-	if (!id)
-		return tl::unexpected(id.error());
-	const std::string key = records::sso_provider_key(*id);
+	const auto id = NW_TRY(id_of(call));
+	const std::string key = records::sso_provider_key(id);
 	Result<SsoProvider> after = SsoProvider{};
 	const auto patch = [&](const std::optional<std::string> &current) -> Result<std::string> {
 		if (!current)
 			return fail(ErrorKind::not_found, "sso provider not found");
-		auto before = records::sso_provider_of(key, *current);
-		if (!before)
-			return tl::unexpected(before.error());
-		after = patch_provider(std::move(*before), call.request.body, services.sealing);
+		auto before = NW_TRY(records::sso_provider_of(key, *current));
+		after = patch_provider(std::move(before), call.request.body, services.sealing);
 		if (!after)
 			return tl::unexpected(after.error());
 		after->updated_at = format_time(services.now_ms());
 		return record_of(*after);
 	};
-	if (const auto written = rewrite(session, key, patch); !written)
-		return tl::unexpected(written.error());
+	NW_TRY(rewrite(session, key, patch));
 	return after;
 }
 
@@ -153,15 +140,13 @@ Response remove(const Call &call, state::Session &session)
 // Many providers answer an authorization request without parameters with 400, so discovery replaces it.
 Result<std::string> probe(const SsoProvider &provider)
 {
-	const auto endpoints = discover_endpoints(provider);
-	if (!endpoints)
-		return tl::unexpected(endpoints.error());
+	const auto endpoints = NW_TRY(discover_endpoints(provider));
 	if (uses_discovery(provider))
-		return get_from_provider(provider, endpoints->jwks).map([](const std::string &) {
+		return get_from_provider(provider, endpoints.jwks).map([](const std::string &) {
 			return std::string("discovery and signing keys reachable; only a login checks the "
 					   "client id and secret");
 		});
-	const auto response = fetch({.url = endpoints->authorization,
+	const auto response = fetch({.url = endpoints.authorization,
 				     .timeout_ms = provider_test_limit_ms,
 				     .ca_pem = provider.ca_pem.value_or(""),
 				     .wants_body = false});

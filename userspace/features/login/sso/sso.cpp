@@ -66,16 +66,14 @@ Result<json::object> exchange_code(const CodeFlow &flow, const Grant &grant)
 {
 	std::string failures;
 	for (const std::string_view method : auth_methods_of(flow)) {
-		const auto response = api::fetch(token_request(flow, grant, method));
-		if (!response)
-			return tl::unexpected(response.error());
-		json::object body = json_fields::object_of(response->body).value_or(json::object());
+		const auto response = NW_TRY(api::fetch(token_request(flow, grant, method)));
+		json::object body = json_fields::object_of(response.body).value_or(json::object());
 		const std::string error = claim_text(body, "error"); // GitHub sends errors with status 200.
-		if (response->status == 200 && error.empty())
+		if (response.status == 200 && error.empty())
 			return body;
-		failures += trimmed(text(failures.empty() ? "" : "; ", method, " got HTTP ", response->status,
+		failures += trimmed(text(failures.empty() ? "" : "; ", method, " got HTTP ", response.status,
 					 ' ', error, ' ', claim_text(body, "error_description")));
-		if (response->status / 100 != 4 || error == "invalid_grant")
+		if (response.status / 100 != 4 || error == "invalid_grant")
 			break;
 	}
 	return fail(ErrorKind::unauthenticated, failures);

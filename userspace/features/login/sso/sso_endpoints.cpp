@@ -72,14 +72,13 @@ bool uses_discovery(const SsoProvider &provider)
 
 Result<SsoEndpoints> discover_endpoints(const SsoProvider &provider)
 {
-	auto found = uses_discovery(provider) ? read_discovery(provider) : default_endpoints(provider);
-	if (!found)
-		return found;
-	found->authorization = trimmed(provider.authorization_url.value_or(found->authorization));
-	found->token = trimmed(provider.token_url.value_or(found->token));
-	found->userinfo = trimmed(provider.userinfo_url.value_or(found->userinfo));
+	auto found =
+		NW_TRY(uses_discovery(provider) ? read_discovery(provider) : default_endpoints(provider));
+	found.authorization = trimmed(provider.authorization_url.value_or(found.authorization));
+	found.token = trimmed(provider.token_url.value_or(found.token));
+	found.userinfo = trimmed(provider.userinfo_url.value_or(found.userinfo));
 	for (const std::string &url :
-	     {found->authorization, found->token, found->userinfo, found->jwks, found->end_session})
+	     {found.authorization, found.token, found.userinfo, found.jwks, found.end_session})
 		if (!url.empty() &&
 		    (printable_ascii(url) != url || !parse_url(url).map(is_safe_to_call).value_or(false)))
 			return fail(ErrorKind::unavailable, text("the provider's endpoint ", url,

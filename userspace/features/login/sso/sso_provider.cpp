@@ -85,8 +85,7 @@ Result<> check_bounds(const SsoProvider &provider)
 		return refuse("ca_cert_pem must contain PEM certificates and no private key");
 	for (const auto &[key, member] : records::sso_urls)
 		if (provider.*member)
-			if (const auto checked = check_url(key, *(provider.*member)); !checked)
-				return checked;
+			NW_TRY(check_url(key, *(provider.*member)));
 	return {};
 }
 
@@ -108,8 +107,7 @@ Result<SsoProvider> read_new_provider(std::string_view body, const crypto::Seali
 		fields.optional(key, provider.*member);
 		std::erase_if(provider.*member, is_blank);
 	}
-	if (const auto read = fields.result(); !read)
-		return tl::unexpected(read.error());
+	NW_TRY(fields.result());
 	if (is_blank(provider.name))
 		return refuse("provider name is required");
 	if (is_blank(provider.client_id))
@@ -118,8 +116,7 @@ Result<SsoProvider> read_new_provider(std::string_view body, const crypto::Seali
 		return refuse("client_secret is required");
 	if (is_blank(provider.subject_claim))
 		provider.subject_claim = "sub";
-	if (const auto checked = check_bounds(provider); !checked)
-		return tl::unexpected(checked.error());
+	NW_TRY(check_bounds(provider));
 	provider.client_secret_envelope = crypto::seal(sealing, secret);
 	return provider;
 }
@@ -145,10 +142,8 @@ Result<SsoProvider> patch_provider(SsoProvider provider, std::string_view body,
 	if (const auto sent = json_fields::object_of(body);
 	    sent && sent->contains("require_role_mapping") && sent->at("require_role_mapping").is_null())
 		provider.requires_role_mapping.reset();
-	if (const auto read = fields.result(); !read)
-		return tl::unexpected(read.error());
-	if (const auto checked = check_bounds(provider); !checked)
-		return tl::unexpected(checked.error());
+	NW_TRY(fields.result());
+	NW_TRY(check_bounds(provider));
 	if (!secret.empty())
 		provider.client_secret_envelope = crypto::seal(sealing, secret);
 	return provider;

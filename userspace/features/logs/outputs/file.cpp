@@ -23,8 +23,10 @@ public:
 	Result<std::size_t> write(Records records, const std::stop_token &) override
 	{
 		auto count = append(records);
-		if (count && *count == 0)
-			return rotate().and_then([&] { return append(records); });
+		if (count && *count == 0) {
+			NW_TRY(rotate());
+			return append(records);
+		}
 		return count;
 	}
 

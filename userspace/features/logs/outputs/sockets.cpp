@@ -63,12 +63,10 @@ int send_datagram(const Fd &socket, std::string_view bytes, const std::stop_toke
 
 Result<Fd> Dialer::connect(int type, const std::stop_token &stop)
 {
-	const auto addresses = resolver::Resolver{.stop = stop}.addresses_of(target_.host);
-	if (!addresses)
-		return tl::unexpected(addresses.error());
-	if (addresses->empty())
+	const auto addresses = NW_TRY(resolver::Resolver{.stop = stop}.addresses_of(target_.host));
+	if (addresses.empty())
 		return failure("resolve", ENODATA);
-	address_ = (*addresses)[attempt_count_++ % addresses->size()];
+	address_ = addresses[attempt_count_++ % addresses.size()];
 	Fd made(socket(address_.is_ipv4() ? AF_INET : AF_INET6, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
 	if (!made || (start_connect(made, address_, target_.port) != 0 && errno != EINPROGRESS))
 		return failure("connect", errno);

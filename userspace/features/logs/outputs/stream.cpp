@@ -86,10 +86,7 @@ Result<> StreamSender::send(std::string_view bytes, const std::stop_token &stop)
 Result<> StreamSender::open(const std::stop_token &stop)
 {
 	stream_.reset();
-	auto made = dialer_.connect(SOCK_STREAM, stop);
-	if (!made)
-		return tl::unexpected(made.error());
-	socket_ = std::move(*made);
+	socket_ = NW_TRY(dialer_.connect(SOCK_STREAM, stop));
 	const auto set = [this](int level, int option, int value) {
 		(void)setsockopt(socket_.get(), level, option, &value, sizeof value);
 	};
@@ -100,18 +97,16 @@ Result<> StreamSender::open(const std::stop_token &stop)
 	set(IPPROTO_TCP, TCP_NODELAY, 1);
 	if (!tls_)
 		stream_.reset(BIO_new_socket(socket_.get(), BIO_NOCLOSE), BIO_free_all);
-	else if (auto secured = shake_hands(*tls_, stop); !secured)
-		return secured;
+	else
+		NW_TRY(shake_hands(*tls_, stop));
 	(void)await_socket(socket_, POLLRDHUP, refusal_timeout, stop);
 	return stream_ ? check_open() : failure("connect");
 }
 
 Result<> StreamSender::shake_hands(const TlsSettings &tls, const std::stop_token &stop)
 {
-	const auto context = load_tls(tls);
-	if (!context)
-		return tl::unexpected(context.error());
-	stream_.reset(BIO_new_ssl(context->get(), 1), BIO_free_all);
+	const auto context = NW_TRY(load_tls(tls));
+	stream_.reset(BIO_new_ssl(context.get(), 1), BIO_free_all);
 	SSL *session = nullptr;
 	if (!stream_ || BIO_get_ssl(stream_.get(), &session) != 1 || !expect_server(session, tls.server_name))
 		return tls_failure("TLS handshake");

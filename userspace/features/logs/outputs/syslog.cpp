@@ -19,10 +19,11 @@ public:
 
 	Result<std::size_t> write(Records records, const std::stop_token &stop) override
 	{
-		if (is_udp_)
-			return udp_.open(stop)
-				.and_then([&](bool) { return udp_.send(message_of(records.front()), stop); })
-				.map([] { return std::size_t{1}; });
+		if (is_udp_) {
+			NW_TRY(udp_.open(stop));
+			NW_TRY(udp_.send(message_of(records.front()), stop));
+			return std::size_t{1};
+		}
 		std::string frames;
 		for (const Record &record : records) {
 			const std::string message = message_of(record);

@@ -108,18 +108,14 @@ Result<boost::json::object> PolicyAdvisor::rule_page(api::Services &services, co
 						     const RuleIndex::Query &wanted)
 {
 	const auto index = rule_index(services);
-	if (const auto known =
-		    index.and_then([&](const auto &rules) { return rules->check_group(wanted.group); });
-	    !known)
-		return tl::unexpected(known.error());
-	auto all = cluster_rule_counts(services, call, status_.traffic(), wanted.unused_since_s.has_value());
-	if (!all)
-		return tl::unexpected(all.error());
-	boost::json::object &response = all->envelope;
+	NW_TRY(index.and_then([&](const auto &rules) { return rules->check_group(wanted.group); }));
+	auto all = NW_TRY(
+		cluster_rule_counts(services, call, status_.traffic(), wanted.unused_since_s.has_value()));
+	boost::json::object &response = all.envelope;
 	const bool is_control_plane = context_.config.publication.has_value();
 	const bool is_complete = response["partial"] == false && !is_control_plane;
 	RuleIndex::Page page = wanted.unused_since_s && !is_complete ? RuleIndex::Page()
-								     : (*index)->page(wanted, all->counts);
+								     : (*index)->page(wanted, all.counts);
 	boost::json::array &notes = response["notes"].emplace_array();
 	if (!is_complete)
 		notes.emplace_back(is_control_plane ? "Data planes do not report their open flows, so a "

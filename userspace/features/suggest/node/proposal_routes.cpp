@@ -30,13 +30,10 @@ constexpr std::size_t listed_limit_count = 1000; // skipped destinations, and un
 
 Result<suggest::Evaluator> load_policy(const ProposalDependencies &deps, const std::string &document)
 {
-	return deps.services.policies.with_defaults(document)
-		.and_then(
-			[&](const std::string &complete) { return deps.status.monitor().compile(complete); })
-		.map([&](NodeMonitor::Draft &&draft) {
-			return suggest::Evaluator{std::move(draft.policy), std::move(draft.compiled),
-						  deps.status.named_sets().feeds()->bindings()};
-		});
+	const auto complete = NW_TRY(deps.services.policies.with_defaults(document));
+	auto draft = NW_TRY(deps.status.monitor().compile(complete));
+	return suggest::Evaluator{std::move(draft.policy), std::move(draft.compiled),
+				  deps.status.named_sets().feeds()->bindings()};
 }
 
 struct BasePolicy {
@@ -50,21 +47,17 @@ Result<BasePolicy> base_policy(const ProposalDependencies &deps, const std::stri
 {
 	if (!deps.status.observer())
 		return fail(ErrorKind::unavailable, "neuwerkd is starting");
-	const auto record = deps.services.policies.policy();
-	if (!record)
-		return tl::unexpected(record.error());
+	const auto record = NW_TRY(deps.services.policies.policy());
 	std::string converted;
 	auto source =
-		draft.empty() ? source_of(*record) : utf8_of(draft, converted).map([](std::string_view view) {
+		draft.empty() ? source_of(record) : utf8_of(draft, converted).map([](std::string_view view) {
 			return std::string(view);
 		});
-	auto current = source.and_then(std::bind_front(load_policy, std::cref(deps)));
-	if (!current)
-		return tl::unexpected(current.error());
+	auto current = NW_TRY(source.and_then(std::bind_front(load_policy, std::cref(deps))));
 	if (policy::syntax_of(*source) == policy::Syntax::json)
-		source = suggest::expanded_yaml(*source, current->policy.default_policy);
+		source = suggest::expanded_yaml(*source, current.policy.default_policy);
 	return source.map([&](std::string &yaml) {
-		return BasePolicy{record->revision, std::move(yaml), std::move(*current)};
+		return BasePolicy{record.revision, std::move(yaml), std::move(current)};
 	});
 }
 
@@ -91,17 +84,15 @@ Result<json::object> proposal_json(const ProposalDependencies &deps, const BaseP
 				   suggest::Plan plan, bool must_allow_all)
 {
 	const LargeWork work(base.source.size());
-	auto proposal = suggest::write_proposal(base.source, base.current, plan,
-						std::bind_front(load_policy, std::cref(deps)));
-	if (!proposal)
-		return tl::unexpected(proposal.error());
+	auto proposal = NW_TRY(suggest::write_proposal(base.source, base.current, plan,
+						       std::bind_front(load_policy, std::cref(deps))));
 	if (must_allow_all && !plan.skipped.empty())
 		return fail(ErrorKind::conflict, plan.skipped.begin()->first.reason);
-	plan.notes.merge(proposal->notes);
+	plan.notes.merge(proposal.notes);
 	json::array rules, skipped;
 	for (std::size_t index = 0; index < plan.rules.size(); index++)
 		rules.push_back(
-			new_rule_json(plan.rules[index], proposal->rules[index], proposal->lines[index]));
+			new_rule_json(plan.rules[index], proposal.rules[index], proposal.lines[index]));
 	std::multimap<std::uint64_t, const suggest::Skipped *, std::greater<>> by_count;
 	for (const auto &[each, count] : plan.skipped)
 		by_count.emplace(count, &each);
@@ -113,11 +104,11 @@ Result<json::object> proposal_json(const ProposalDependencies &deps, const BaseP
 					   {"reason", each->reason}});
 	return json::object{{"revision", base.revision},
 			    {"rules", std::move(rules)},
-			    {"tests", json::value_from(proposal->tests)},
+			    {"tests", json::value_from(proposal.tests)},
 			    {"notes", json::value_from(plan.notes)},
 			    {"skipped", std::move(skipped)},
 			    {"skipped_total", plan.skipped.size()},
-			    {"document", proposal->document}};
+			    {"document", proposal.document}};
 }
 
 struct Evidence {
@@ -161,12 +152,10 @@ Result<> collect_findings(const ProposalDependencies &deps, const api::Call &cal
 			add(*finding);
 	if (keys.size() < listed_finding_limit_count)
 		return {};
-	auto own = deps.status.observer()->findings(
-		{.types = {type}, .since_s = since_s, .limit = own_finding_limit_count});
-	if (!own)
-		return tl::unexpected(own.error());
-	std::ranges::for_each(*own, add);
-	if (own->size() == own_finding_limit_count || envelope.at("nodes_queried") != 1)
+	auto own = NW_TRY(deps.status.observer()->findings(
+		{.types = {type}, .since_s = since_s, .limit = own_finding_limit_count}));
+	std::ranges::for_each(own, add);
+	if (own.size() == own_finding_limit_count || envelope.at("nodes_queried") != 1)
 		evidence.notes.insert(text("Only the newest ", keys.size(), " findings of type ", type,
 					   " were read, so rules may be missing."));
 	return {};
@@ -191,26 +180,23 @@ Result<json::object> suggestions(const ProposalDependencies &deps, const api::Ca
 {
 	const auto unused = deps.rule_page(
 		call, {.group = options.group, .unused_since_s = since_s, .limit = listed_limit_count});
-	const auto base = unused.and_then([&](const auto &) { return base_policy(deps, ""); });
-	if (!base)
-		return tl::unexpected(base.error());
+	const auto base = NW_TRY(unused.and_then([&](const auto &) { return base_policy(deps, ""); }));
 	(void)deps.status.observer()->flush(); // The traffic of the last second counts, too.
 	Evidence evidence;
 	evidence.add_errors(*unused);
 	// One request for each type keeps a flood of one type from hiding the others. A query precedes its
 	// connection, so the queries are read last.
 	for (const char *type : {"l4_deny", "tls_deny", "icmp_deny", "dns_deny"})
-		if (const auto collected = collect_findings(deps, call, type, since_s, evidence); !collected)
-			return tl::unexpected(collected.error());
+		NW_TRY(collect_findings(deps, call, type, since_s, evidence));
 	const auto active = deps.dns.active_rules();
 	suggest::Plan plan = suggest::plan_from_findings(
-		base->current, evidence.findings, options,
+		base.current, evidence.findings, options,
 		[&](const Address &client) { return active && active->rules.is_site_resolver(client); });
 	plan.notes.merge(evidence.notes);
 	for (const json::value &note : unused->at("notes").as_array())
 		plan.notes.insert(std::string(note.as_string()));
 	auto response = keep_only(call.query_values("only"), plan).and_then([&] {
-		return proposal_json(deps, *base, std::move(plan), false);
+		return proposal_json(deps, base, std::move(plan), false);
 	});
 	if (response)
 		response->insert({{"since", since_s},

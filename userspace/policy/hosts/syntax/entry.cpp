@@ -116,8 +116,7 @@ Result<std::string> parse_entry(std::string_view written)
 		return std::string(written);
 	if (written.size() > written_limit_bytes)
 		return refuse(written, text("is longer than ", name_limit_bytes, " characters"));
-	if (const auto checked = check_form(written); !checked)
-		return tl::unexpected(checked.error());
+	NW_TRY(check_form(written));
 	std::string labels = with_ascii_dots(std::string(written));
 	if (labels.ends_with('.'))
 		labels.pop_back();

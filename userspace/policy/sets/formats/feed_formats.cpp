@@ -90,30 +90,24 @@ Result<Feed> read_feed(std::span<const std::string_view> pages, const ReadOption
 		{Format::plain, read_plain},  {Format::hosts, read_hosts}, {Format::adguard, read_adguard},
 		{Format::rpz, read_rpz},      {Format::csv, read_csv},     {Format::spamhaus, read_spamhaus},
 		{Format::dnsmasq, read_plain}};
-	auto selection = Selection::parse(options.selection);
-	if (!selection)
-		return tl::unexpected(selection.error());
+	auto selection = NW_TRY(Selection::parse(options.selection));
 	std::deque<std::string> converted;
 	std::vector<std::string_view> texts;
 	std::size_t total_bytes = 0;
 	for (std::string_view page : pages) {
 		if (is_packed(page)) {
-			auto content = unpack(page, feed_limit_bytes);
-			if (!content)
-				return tl::unexpected(content.error());
-			page = converted.emplace_back(std::move(*content));
+			auto content = NW_TRY(unpack(page, feed_limit_bytes));
+			page = converted.emplace_back(std::move(content));
 		}
 		total_bytes += page.size();
 		if (total_bytes > feed_limit_bytes)
 			return refuse_feed(text("it is larger than ", feed_limit_bytes >> 20, " MiB"));
-		const auto decoded = text_of_page(page, converted.emplace_back());
-		if (!decoded)
-			return tl::unexpected(decoded.error());
-		texts.push_back(*decoded);
+		const auto decoded = NW_TRY(text_of_page(page, converted.emplace_back()));
+		texts.push_back(decoded);
 	}
 	if (texts.empty())
 		return refuse_feed("it is empty");
-	Collector collector(options, std::move(*selection));
+	Collector collector(options, std::move(selection));
 	std::optional<Format> format = options.format;
 	if (!format)
 		format = collector.selection.has("field") ? Format::json : recognise_text(texts.front());

@@ -71,8 +71,7 @@ Result<Value> parse_host(std::string_view written)
 	if (!name || name->find('.') == nowhere)
 		return invalid_value(written, "is neither an address nor a hostname with a dot");
 	if (name->find('*') != nowhere)
-		if (const auto scope = hosts::check_scope(*name); !scope)
-			return tl::unexpected(scope.error());
+		NW_TRY(hosts::check_scope(*name));
 	return Value{.name = std::move(*name)};
 }
 
@@ -111,14 +110,12 @@ Result<Value> parse_value(std::string_view written)
 		return parse_host_and_port(plain);
 	std::string_view authority = std::string_view(plain).substr(scheme_end + 3);
 	authority = authority.substr(0, authority.find_first_of("/?#\\"));
-	auto value = parse_host_and_port(authority.substr(authority.rfind('@') + 1));
-	if (!value)
-		return value;
-	if (value->name.starts_with('.') || value->name.find('*') != nowhere || value->networks.size() > 1 ||
+	auto value = NW_TRY(parse_host_and_port(authority.substr(authority.rfind('@') + 1)));
+	if (value.name.starts_with('.') || value.name.find('*') != nowhere || value.networks.size() > 1 ||
 	    plain.find_first_of(" \t,;/") < scheme_end)
 		return invalid_value(written, "is not the URL of one host");
-	value->port = 0;
-	value->is_from_url = true;
+	value.port = 0;
+	value.is_from_url = true;
 	return value;
 }
 

@@ -146,11 +146,8 @@ Result<> SetFile::replace_names(std::span<const NameWord> words)
 	const NameState next{words.empty() ? 0 : bits,
 			     std::bit_cast<NameState>(memory_->header.name_state).rebuilds + 1};
 	const std::span slots(memory_->names[next.rebuilds & 1], words.empty() ? 0 : std::size_t{1} << bits);
-	if (auto fits = check_name_count(words.size()).and_then([&] {
-		    return reserve(slots.data(), slots.size_bytes());
-	    });
-	    !fits)
-		return fits;
+	NW_TRY(check_name_count(words.size()));
+	NW_TRY(reserve(slots.data(), slots.size_bytes()));
 	std::ranges::fill(slots, unused_word);
 	for (const NameWord word : words)
 		slot_for(slots, word, unused_word) = word;
@@ -162,8 +159,7 @@ Result<> SetFile::replace_names(std::span<const NameWord> words)
 
 Result<> SetFile::change_names(std::span<const NameWord> added, std::span<const NameWord> removed)
 {
-	if (auto fits = check_name_count(name_count_ + added.size() - removed.size()); !fits)
-		return fits;
+	NW_TRY(check_name_count(name_count_ + added.size() - removed.size()));
 	const std::span<__u64> slots = name_slots();
 	if (used_slot_count_ + added.size() > slots.size() / 4 * 3 || removed.size() > name_count_ / 2) {
 		std::vector<NameWord> gone(removed.begin(), removed.end()), all(added.begin(), added.end());

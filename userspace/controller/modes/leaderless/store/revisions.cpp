@@ -136,11 +136,9 @@ Result<Item> revision_of_write(Operations operations, const state::Store &store,
 	if (content.contains("edit") || ((confirms || times_out) && history.empty()))
 		return fail(ErrorKind::conflict, "this node has joined its cluster meanwhile: try again");
 	if (confirms) {
-		auto confirmed = read_content(store, history.back().id);
-		if (!confirmed)
-			return tl::unexpected(confirmed.error());
-		confirmed->erase("confirmation");
-		content.merge(*confirmed);
+		auto confirmed = NW_TRY(read_content(store, history.back().id));
+		confirmed.erase("confirmation");
+		content.merge(confirmed);
 	}
 	Item item = revision_of(std::move(content), replica, now_ms);
 	Revision &revision = item.version.revision;

@@ -82,10 +82,8 @@ Result<Content> records_touched_by(const Operations &operations, const state::St
 	for (const state::Operation &operation : operations) {
 		const bool collects = operation.kind == state::Operation::Kind::collect;
 		const std::string group = group_of(operation.key);
-		auto found = store.list(group);
-		if (!found)
-			return tl::unexpected(found.error());
-		for (state::Record &record : *found)
+		auto found = NW_TRY(store.list(group));
+		for (state::Record &record : found)
 			if (collects ? record.changed_ms < operation.cutoff_ms &&
 					       touched.size() < collected_limit_count
 				     : group_of(record.key) == group)
@@ -100,10 +98,8 @@ Result<Content> shared_records(const state::Store &store, std::map<std::string, 
 	for (const records::Kind &kind : records::kinds) {
 		if (!is_in_unit(kind.key))
 			continue;
-		auto found = store.list(kind.key);
-		if (!found)
-			return tl::unexpected(found.error());
-		for (state::Record &record : *found) {
+		auto found = NW_TRY(store.list(kind.key));
+		for (state::Record &record : found) {
 			changed_ms[record.key] = record.changed_ms;
 			all[record.key] = std::move(record.value);
 		}
@@ -169,22 +165,20 @@ bool is_in_unit(std::string_view key)
 Result<std::vector<Item>> items_of_write(const Operations &operations, const state::Store &store,
 					 const Replica &replica, std::int64_t now_ms)
 {
-	auto touched = records_touched_by(operations, store);
-	if (!touched)
-		return tl::unexpected(touched.error());
-	Units before = units_of(*touched);
+	auto touched = NW_TRY(records_touched_by(operations, store));
+	Units before = units_of(touched);
 	for (const state::Operation &operation : operations) {
 		if (operation.kind == state::Operation::Kind::put)
-			(*touched)[operation.key] = operation.value;
+			touched[operation.key] = operation.value;
 		else if (operation.kind == state::Operation::Kind::collect)
-			std::erase_if(*touched, [&](const auto &pair) {
+			std::erase_if(touched, [&](const auto &pair) {
 				return pair.first.starts_with(operation.key);
 			});
-		else if (touched->erase(operation.key) == 0)
+		else if (touched.erase(operation.key) == 0)
 			before.try_emplace(group_of(operation.key)); // Another member may have it.
 	}
 	std::vector<Item> items;
-	for (auto &[name, content] : units_of(*touched)) {
+	for (auto &[name, content] : units_of(touched)) {
 		const auto old = before.extract(name);
 		Version version{.name = name, .kind = kind_of_value(name, content, replica)};
 		if (const ListRecord *list = list_record_of(name)) {
@@ -206,21 +200,17 @@ Result<std::vector<Item>> items_of_unversioned(const state::Store &store, const 
 					       std::int64_t now_ms)
 {
 	std::map<std::string, std::int64_t> changed_ms;
-	const auto all = shared_records(store, changed_ms);
-	if (!all)
-		return tl::unexpected(all.error());
-	Units units = units_of(*all);
+	const auto all = NW_TRY(shared_records(store, changed_ms));
+	Units units = units_of(all);
 	std::vector<Item> items;
 	for (const auto &[name, versions] : replica.table()) {
 		const Version *winner = is_in_unit(name) ? winner_of(versions) : nullptr;
-		const auto content = winner ? read_content(store, winner->id) : Content();
-		if (!content)
-			return tl::unexpected(content.error());
-		if (content->empty() || !records::kind_of(content->begin()->first))
+		const auto content = NW_TRY(winner ? read_content(store, winner->id) : Content());
+		if (content.empty() || !records::kind_of(content.begin()->first))
 			continue; // Only a newer release can have changed it.
 		if (!units.contains(name))
-			items.push_back(deletion_of(name, *content, now_ms));
-		else if (units[name] == *content)
+			items.push_back(deletion_of(name, content, now_ms));
+		else if (units[name] == content)
 			units.erase(name);
 	}
 	for (auto &[name, content] : units) {
@@ -229,7 +219,7 @@ Result<std::vector<Item>> items_of_unversioned(const state::Store &store, const 
 				.kind = kind_of_value(name, content, replica),
 				.stamp_ms = std::min(changed_ms[record_key], now_ms)};
 		if (record_key == key::signing_keys)
-			rank_signing_key(version, all->at(record_key), replica);
+			rank_signing_key(version, all.at(record_key), replica);
 		items.push_back({std::move(version), std::move(content)});
 	}
 	return items;

@@ -38,18 +38,14 @@ bool is_shared(const state::Write &write)
 Result<bool> has_own_records(const state::Store &store)
 {
 	// A node creates its CA when it first opens the API.
-	const auto ca = store.get(key::http_ca_certificate);
-	if (!ca)
-		return tl::unexpected(ca.error());
+	const auto ca = NW_TRY(store.get(key::http_ca_certificate));
 	for (const records::Kind &kind : records::kinds) {
 		const bool is_policy = kind.key == key::policy_state;
 		if (!is_policy && (kind.maker != records::Maker::person || !is_in_unit(kind.key)))
 			continue;
-		const auto found = store.list(kind.key);
-		if (!found)
-			return tl::unexpected(found.error());
-		for (const state::Record &record : *found)
-			if (is_policy ? *ca || !is_first_policy(record.value)
+		const auto found = NW_TRY(store.list(kind.key));
+		for (const state::Record &record : found)
+			if (is_policy ? ca || !is_first_policy(record.value)
 				      : kind.key != key::signing_keys || record.revision > 1)
 				return true;
 	}
@@ -69,15 +65,10 @@ Result<> VersionedStore::load()
 		return {};
 	// The store applies writes in order, so this one ends after all that were started before.
 	if (is_outcome_unknown_)
-		if (auto flushed =
-			    commit_to_store({{state::erase(std::string(key::leaderless_versions))}, ""});
-		    !flushed)
-			return flushed;
-	const auto stored = store_.list(key::leaderless_versions);
-	if (!stored)
-		return tl::unexpected(stored.error());
+		NW_TRY(commit_to_store({{state::erase(std::string(key::leaderless_versions))}, ""}));
+	const auto stored = NW_TRY(store_.list(key::leaderless_versions));
 	Versions versions;
-	for (const state::Record &record : *stored) {
+	for (const state::Record &record : stored) {
 		auto version = decode_version(record.value);
 		if (!version)
 			return fail(ErrorKind::corrupt, "record " + record.key + ": " + version.error().what);
@@ -109,29 +100,22 @@ Result<> VersionedStore::import_unversioned(bool is_merge)
 
 Result<> VersionedStore::import_units()
 {
-	auto items = items_of_unversioned(store_, replica_, host_.now_ms());
-	if (!items)
-		return tl::unexpected(items.error());
-	while (!items->empty()) {
+	auto items = NW_TRY(items_of_unversioned(store_, replica_, host_.now_ms()));
+	while (!items.empty()) {
 		std::vector<Item> batch;
-		for (; !items->empty() && batch.size() < imported_at_once_count; items->pop_back())
-			batch.push_back(std::move(items->back()));
-		if (auto written = replica_.write(std::move(batch)); !written)
-			return written;
+		for (; !items.empty() && batch.size() < imported_at_once_count; items.pop_back())
+			batch.push_back(std::move(items.back()));
+		NW_TRY(replica_.write(std::move(batch)));
 	}
 	return {};
 }
 
 Result<> VersionedStore::import_policy(bool is_merge)
 {
-	const auto history = store_.list(key::policy_history);
-	if (!history)
-		return tl::unexpected(history.error());
-	for (const state::Record &record : *history) {
-		auto found = revision_of_unversioned(record, store_, replica_, host_.now_ms());
-		if (!found)
-			return tl::unexpected(found.error());
-		std::optional<Item> &item = *found;
+	const auto history = NW_TRY(store_.list(key::policy_history));
+	for (const state::Record &record : history) {
+		auto found = NW_TRY(revision_of_unversioned(record, store_, replica_, host_.now_ms()));
+		std::optional<Item> &item = found;
 		if (!item)
 			continue;
 		item->content.emplace("node", node_name_);
@@ -141,8 +125,7 @@ Result<> VersionedStore::import_policy(bool is_merge)
 			item->version = {.name = std::string(first_policy_name),
 					 .kind = Kind::provisional,
 					 .stamp_ms = item->version.stamp_ms};
-		if (auto written = replica_.write({std::move(*item)}); !written)
-			return written;
+		NW_TRY(replica_.write({std::move(*item)}));
 	}
 	return {};
 }
@@ -155,20 +138,16 @@ Result<state::Index> VersionedStore::write(state::Write write)
 		Operations &unless_local = sharing == records::Sharing::policy ? policy : shared;
 		(sharing == records::Sharing::local ? local : unless_local).push_back(std::move(operation));
 	}
-	auto items =
-		load().and_then([&] { return items_of_write(shared, store_, replica_, host_.now_ms()); });
-	if (!items)
-		return tl::unexpected(items.error());
+	NW_TRY(load());
+	auto items = NW_TRY(items_of_write(shared, store_, replica_, host_.now_ms()));
 	if (!policy.empty()) {
-		auto revision = revision_of_write(std::move(policy), store_, replica_, host_.now_ms());
-		if (!revision)
-			return tl::unexpected(revision.error());
-		revision->content.emplace("node", node_name_);
-		items->push_back(std::move(*revision));
+		auto revision =
+			NW_TRY(revision_of_write(std::move(policy), store_, replica_, host_.now_ms()));
+		revision.content.emplace("node", node_name_);
+		items.push_back(std::move(revision));
 	}
 	local_part_ = {std::move(local), std::move(write.actor)};
-	const auto written =
-		items->empty() ? commit_to_store(local_part_) : replica_.write(std::move(*items));
+	const auto written = items.empty() ? commit_to_store(local_part_) : replica_.write(std::move(items));
 	local_part_ = {};
 	return written.map([this] { return store_.applied_index(); });
 }
@@ -190,9 +169,8 @@ Result<> VersionedStore::keep_first_policy()
 	const Version *first = winner_of(replica_.versions_of(first_policy_name));
 	if (!first || !replica_.versions_of(policy_name).empty())
 		return {};
-	return read(first->id).and_then([&](Content &&content) {
-		return replica_.merge({revision_of_first_policy(*first, std::move(content))});
-	});
+	auto content = NW_TRY(read(first->id));
+	return replica_.merge({revision_of_first_policy(*first, std::move(content))});
 }
 
 bool VersionedStore::has_policy() const
@@ -217,11 +195,10 @@ Result<> VersionedStore::commit(const Commit &commit, const Replica &after)
 		if (changes_policy)
 			project_policy(after, projection);
 	}
-	return projection.finish()
-		.and_then([&](Operations &&all) {
-			return commit_to_store({std::move(all), local_part_.actor});
-		})
-		.map([&] { policy_change_count_ += changes_policy ? 1 : 0; });
+	auto all = NW_TRY(projection.finish());
+	NW_TRY(commit_to_store({std::move(all), local_part_.actor}));
+	policy_change_count_ += changes_policy ? 1 : 0;
+	return {};
 }
 
 Result<> VersionedStore::commit_to_store(const state::Write &write)
