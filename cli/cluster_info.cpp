@@ -34,13 +34,9 @@ std::string availability(const Json &info, const Style &style)
 	return info["ha"].truth() ? green("yes", style) : red("no", style);
 }
 
-// An older neuwerkd does not count them.
 std::string survival(const Json &info, const Style &style)
 {
-	const Json &losses = info["losses_survived"];
-	if (losses.is_null())
-		return "";
-	const std::string count = losses.text();
+	const std::string count = info["losses_survived"].text();
 	return text("survives   ",
 		    count == "0" ? red("no further loss", style) : text("the loss of ", count, " more"),
 		    count == "0"   ? ""
@@ -81,7 +77,7 @@ std::string policy_of(const Json &node, const Json &info, const Style &style)
 	return is_newest ? or_dash(revision) : red(or_dash(revision), style);
 }
 
-// Returns one line for each version. An older neuwerkd reports none.
+// Returns one line for each version.
 std::string versions(const Json &info)
 {
 	std::map<std::string, std::string> nodes;
@@ -148,7 +144,7 @@ std::string render_info(const Json &info, const Style &style)
 		    fabrics.empty() ? "" : "\n", fabrics);
 }
 
-// By the stream of pictures; where there is none (an older node, --cluster-addr) or it ends, by asking.
+// By the stream of pictures; where there is none (--cluster-addr) or it ends, by asking.
 Result<> watch_info(const Session &session, const Session::Render &render)
 {
 	if (session.words.has("--watch"))

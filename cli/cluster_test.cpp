@@ -64,9 +64,6 @@ TEST_CASE("a cluster without a leader or without a third voter says so")
 	CHECK(ctl.out.find("survives   no further loss\n") != std::string::npos);
 	CHECK(ctl.out.find("leader     none known\n") != std::string::npos);
 	CHECK(ctl.out.find("ha         no: the data is replicated") != std::string::npos);
-	ctl.answer(200, R"({"cluster_id":"c","epoch":1,"self":"1","leader":null,"ha":false,"nodes":[]})");
-	CHECK(ctl({"cluster", "info"}) == 0); // of an older neuwerkd
-	CHECK(ctl.out.find("survives") == std::string::npos);
 	CHECK(ctl.answer(503, R"({"error":"cluster membership requires cluster mode"})")(
 		      {"cluster", "info"}) == 8);
 }
@@ -91,7 +88,7 @@ TEST_CASE("a cluster is watched by its stream, and by asking once that has ended
 	CHECK(pictures == 4);
 
 	ctl.pauses = 0;
-	ctl.answer(404, "{}").answer(200, info); // an older node has no stream
+	ctl.answer(404, "{}").answer(200, info); // --cluster-addr has no stream
 	CHECK(ctl({"cluster", "info", "--watch"}) == 0);
 }
 

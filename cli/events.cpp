@@ -44,7 +44,7 @@ Result<> follow_events(Session &session)
 	if (!filter.groups.empty())
 		warn_of_unknown_groups(session, filter.groups);
 	return session.follow("/api/v1/events", [&](const StreamEvent &event) {
-		const auto json = read_event(event, session);
+		const auto json = Json::parse(event.data);
 		if (json && filter.matches(*json))
 			return render_event(*json, session.style);
 		if (json && (*json)["lost"].number() != 0)
@@ -54,16 +54,6 @@ Result<> follow_events(Session &session)
 }
 
 } // namespace
-
-std::optional<Json> read_event(const StreamEvent &event, const Session &session)
-{
-	auto json = Json::parse(event.data);
-	if (!json)
-		return std::nullopt;
-	if (session.is_table() && (*json)["time"].text().empty()) // of an older neuwerkd
-		json->set("time", format_time(session.world.now_s()));
-	return std::move(*json);
-}
 
 std::vector<Handler> events_handlers()
 {

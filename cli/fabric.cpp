@@ -46,7 +46,6 @@ void tell_warnings(const Session &session, const Json &answer)
 		session.warn(warning.text());
 }
 
-// Empty if the response of an older neuwerkd does not state where the event applies.
 std::string scope_of(const Json &event)
 {
 	if (!event["fabrics"].items().empty() && !event["reached_peer"].is_null() &&
@@ -54,9 +53,7 @@ std::string scope_of(const Json &event)
 		return " on this node";
 	if (!event["fabrics"].items().empty())
 		return " in fabric " + event["fabrics"].text();
-	if (event["scope"].text() == "cluster")
-		return " in the cluster";
-	return event["scope"].text() == "node" ? " on this node" : "";
+	return event["scope"].text() == "cluster" ? " in the cluster" : " on this node";
 }
 
 Result<> change_ring(Session &session, const std::string &verb)

@@ -19,25 +19,16 @@ std::string endpoint(const Json &flow, const std::string &end)
 Result<> list_flows(const Session &session)
 {
 	Query query("/api/v1/flows");
-	bool is_filtered = false;
 	for (const auto &[option, key] : {std::pair{"--address", "address"},
 					  {"--port", "port"},
 					  {"--proto", "proto"},
 					  {"--state", "state"},
 					  {"--rule", "rule"}})
-		for (const std::string &value : session.words.all(option)) {
+		for (const std::string &value : session.words.all(option))
 			query.add(key, key == std::string_view("proto") ? protocol_for_api(value) : value);
-			is_filtered = true;
-		}
 	query.add("limit", session.words.get("--limit"));
-	const auto check = [is_filtered](const Response &answer) -> Result<> {
-		if (!is_filtered || answer.header("x-neuwerk-filtered") == "true")
-			return {};
-		return fail(ErrorKind::invalid_argument,
-			    "this version of neuwerkd cannot filter flows: omit the filters");
-	};
-	return session.show_watched(
-		query.path(), [&](const Json &flows) { return render_flows(flows, session.style); }, check);
+	return session.show_watched(query.path(),
+				    [&](const Json &flows) { return render_flows(flows, session.style); });
 }
 
 // Returns nothing for an empty list.
@@ -75,7 +66,7 @@ std::string render_nat(const Json &nat, const Style &style)
 Result<> watch_flows(const Session &session)
 {
 	return session.follow("/api/v1/events", [&](const StreamEvent &event) {
-		const auto json = read_event(event, session);
+		const auto json = Json::parse(event.data);
 		if (!json || !(*json)["kind"].text().starts_with("flow_"))
 			return std::string();
 		return render_event(*json, session.style);

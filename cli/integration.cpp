@@ -56,7 +56,6 @@ Result<> update(const Session &session)
 	return session.send("PUT", path_of(session), *body, as_object(session.style));
 }
 
-// An older node has no such route, and watches nothing.
 bool is_watched(const Session &session, const std::string &name)
 {
 	const auto watches = session.client().get(watches_path);

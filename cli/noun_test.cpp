@@ -157,18 +157,15 @@ TEST_CASE("a stream is read event by event, however it is cut, until enough came
 	CHECK(ctl.out == "end   tcp a:1 -> b:2  packets 4 out, 3 in\n");
 }
 
-TEST_CASE("flows are filtered by the server, and one that cannot is not taken for it")
+TEST_CASE("flows are filtered by the server")
 {
 	TestWorld ctl;
 	const std::vector<std::string> line = {
 		"flow",    "list", "--address", "10.0.0.5",    "--port", "443",         "--port", "80",
 		"--proto", "gre",  "--state",   "Established", "--rule", "clients/web", "-n",     "3"};
-	CHECK(ctl.answer(200, "[]", {{"x-neuwerk-filtered", "true"}})(line) == 0);
+	CHECK(ctl.answer(200, "[]")(line) == 0);
 	CHECK(ctl.requests.back().path == "/api/v1/flows?address=10.0.0.5&port=443&port=80&proto=47&"
 					  "state=established&rule=clients%2Fweb&limit=3");
-	CHECK(ctl.answer(200, "[]")(line) == 3);
-	CHECK(ctl.out.empty());
-	CHECK(ctl.answer(200, "[]")({"flow", "list", "-n", "3"}) == 0);
 }
 
 TEST_CASE("findings are filtered by the server, and a node that is missing is named")
@@ -266,7 +263,7 @@ TEST_CASE("auth token revoke sends the same request as fabric emit token.revoked
 	for (const char *token : {"eyJ.a.b", "-"}) {
 		REQUIRE(ctl.answer(200, event)({"auth", "token", "revoke", token}) == 0);
 		CHECK(line_of(ctl.requests.back()) == request);
-		CHECK(ctl.out == "t1: token.revoked\n");
+		CHECK(ctl.out == "t1: token.revoked on this node\n");
 		CHECK(ctl.error.find("no quorum") != std::string::npos);
 		REQUIRE(ctl.answer(200, event)({"fabric", "emit", "token.revoked", token}) == 0);
 		CHECK(line_of(ctl.requests.back()) == request);

@@ -31,8 +31,6 @@ namespace neuwerk::cli {
 [[nodiscard]] std::string render_flows(const Json &flows, const Style &style);
 // Without `all`, only what counted something.
 [[nodiscard]] std::string render_counters(const Json &counters, bool all, const Style &style);
-// nullopt: not JSON. For people, an event without a time of day has that of its arrival.
-[[nodiscard]] std::optional<Json> read_event(const StreamEvent &event, const Session &session);
 
 // The completion script of a shell (bash, zsh, fish), made from the table of commands.
 [[nodiscard]] std::string completion_of(const std::string &shell);

@@ -1,4 +1,5 @@
 // What the policy commands send, and what they make of the answers.
+#include "base/error_cause.h"
 #include "base/error_codes.h"
 #include "nouns.h"
 #include "policy_apply.h"
@@ -135,13 +136,16 @@ TEST_CASE("validate fails where apply would refuse, and names the file")
 		CHECK(ctl({"policy", verb, file}) == 3);
 		CHECK(ctl.error == "neuwerkctl: " + file + ": E_JSON: line 3, column 2: bad\n");
 	}
-	ctl.answer(400, R"({"error":"to: E_PORT: x"})");
+	ctl.answer(400, R"({"error":"to: E_PORT: x"})",
+		   {{std::string(error_code_header), "invalid_to_policy"}});
 	CHECK(ctl({"policy", "diff", file}) == 3);
 	CHECK(ctl.error == "neuwerkctl: " + file + ": E_PORT: x\n");
-	ctl.answer(400, R"({"error":"from: E_PORT: x"})");
+	ctl.answer(400, R"({"error":"from: E_PORT: x"})",
+		   {{std::string(error_code_header), "invalid_from_policy"}});
 	CHECK(ctl({"policy", "diff", file}) == 3);
 	CHECK(ctl.error == "neuwerkctl: the policy that it is compared with: E_PORT: x\n");
-	ctl.answer(413, R"({"error":"request body too large: the limit is 9 bytes"})");
+	ctl.answer(413, R"({"error":"request body too large: the limit is 9 bytes"})",
+		   {{std::string(error_code_header), "body_too_large"}});
 	CHECK(ctl({"policy", "validate", file}) == 9);
 	CHECK(ctl.error.ends_with("the limit is 9 bytes; increase api.policy_body_max_mib\n"));
 	ctl.answer(403, R"({"error":"admin role required"})");
@@ -205,11 +209,15 @@ TEST_CASE_FIXTURE(Person, "a script is not asked, but told")
 
 TEST_CASE_FIXTURE(Person, "what a comparison cannot say does not keep anybody from applying")
 {
-	ctl.answer(400, R"({"error":"from: too old"})").answer(200, "{}");
+	ctl.answer(400, R"({"error":"from: too old"})",
+		   {{std::string(error_code_header), "invalid_from_policy"}})
+		.answer(200, "{}");
 	REQUIRE(apply());
 	CHECK(ctl.error == "cannot preview the changes: the policy that it is compared with: too old\n");
 	ctl.error.clear();
-	ctl.answer(400, R"({"error":"to: E_PORT: x"})").answer(400, R"({"error":"E_PORT: x"})");
+	ctl.answer(400, R"({"error":"to: E_PORT: x"})",
+		   {{std::string(error_code_header), "invalid_to_policy"}})
+		.answer(400, R"({"error":"E_PORT: x"})");
 	CHECK(apply().error().what.ends_with("p.json: E_PORT: x"));
 	CHECK(ctl.error.empty());
 }

@@ -55,27 +55,9 @@ bool EventReader::feed(std::string_view bytes, const std::function<bool(const St
 
 ErrorCause cause_of(const Response &response)
 {
-	if (const std::string sent = response.header(error_code_header); !sent.empty()) {
-		for (const auto &[cause, code] : api_error_codes)
-			if (code == sent)
-				return cause;
-		return ErrorCause::unspecified; // a code of a later release
-	}
-	// Earlier releases send no code. Their messages cannot change any more.
-	constexpr struct {
-		int status;
-		std::string_view prefix;
-		ErrorCause cause;
-	} released[] = {
-		{400, "from: ", ErrorCause::invalid_from_policy},
-		{400, "to: ", ErrorCause::invalid_to_policy},
-		{401, "unknown jwt kid", ErrorCause::unknown_signing_key},
-		{413, "request body too large", ErrorCause::body_too_large},
-		{503, "leader unknown", ErrorCause::no_leader},
-	};
-	for (const auto &[status, prefix, cause] : released)
-		if (status == response.status &&
-		    Json::parse(response.body).value_or(Json())["error"].text().starts_with(prefix))
+	const std::string sent = response.header(error_code_header);
+	for (const auto &[cause, code] : api_error_codes)
+		if (code == sent)
 			return cause;
 	return ErrorCause::unspecified;
 }

@@ -1,6 +1,7 @@
 // Tests the output of reads while the cluster has no leader.
 #include "client/stale_reads.h"
 
+#include "base/error_cause.h"
 #include "base/text.h"
 #include "test_world.h"
 
@@ -13,6 +14,7 @@ namespace {
 
 const std::string notice = text("neuwerkctl: warning: ", old_answer_notice, '\n');
 const std::string no_leader = R"({"error":"leader unknown"})";
+const Headers no_leader_code{{std::string(error_code_header), "no_leader"}};
 
 } // namespace
 
@@ -30,17 +32,18 @@ TEST_CASE("a possibly stale response is printed unchanged, with one warning")
 TEST_CASE("without a leader, a leader-only read is repeated with local consistency")
 {
 	TestWorld ctl;
-	ctl.answer(503, no_leader).answer(200, R"({"members":[]})");
+	ctl.answer(503, no_leader, no_leader_code).answer(200, R"({"members":[]})");
 	CHECK(ctl({"cluster", "members", "list"}) == 0);
 	CHECK(ctl.requests.back().path == "/api/v1/cluster/members?consistency=local");
 	CHECK(ctl.error == notice);
 
 	// A request is not repeated if that cannot help, or if it changes or grants something.
 	ctl.requests.clear();
-	CHECK(ctl.answer(503, no_leader).answer(503, no_leader)({"policy", "history"}) == 8);
+	CHECK(ctl.answer(503, no_leader, no_leader_code)
+		      .answer(503, no_leader, no_leader_code)({"policy", "history"}) == 8);
 	CHECK(ctl.error.starts_with("neuwerkctl: leader unknown; "));
 	CHECK(ctl.answer(503, R"({"error":"performance mode is disabled"})")({"audit", "list"}) == 8);
-	CHECK(ctl.answer(503, no_leader)({"policy", "confirm"}) == 8);
+	CHECK(ctl.answer(503, no_leader, no_leader_code)({"policy", "confirm"}) == 8);
 	CHECK(ctl.requests.size() == 4);
 	CHECK(ctl.requests.back().path == "/api/v1/policy/confirm");
 }

@@ -249,15 +249,13 @@ Result<> Session::show(const std::string &path, const Render &render) const
 	return print_answer(*this, client().get(path), render);
 }
 
-Result<> Session::show_watched(const std::string &path, const Render &render, const Check &check) const
+Result<> Session::show_watched(const std::string &path, const Render &render) const
 {
 	const bool is_watched = words.has("--watch");
 	do {
 		const auto answer = client().get(path);
 		if (!answer)
 			return tl::unexpected(answer.error());
-		if (const auto checked = check ? check(answer->response) : Result<>(); !checked)
-			return checked;
 		const std::string picture = render(answer->json);
 		is_watched ? redraw(picture) : print(picture);
 	} while (is_watched && world.pause(watch_pause));

@@ -79,11 +79,8 @@ public:
 	// Asks for `path` and prints the answer as `render` makes it.
 	using Render = std::function<std::string(const Json &)>;
 	[[nodiscard]] Result<> show(const std::string &path, const Render &render) const;
-	// With --watch again and again: redrawn on a terminal, one after the other elsewhere. `check` may
-	// refuse an answer.
-	using Check = std::function<Result<>(const Response &)>;
-	[[nodiscard]] Result<> show_watched(const std::string &path, const Render &render,
-					    const Check &check = {}) const;
+	// With --watch again and again: redrawn on a terminal, one after the other elsewhere.
+	[[nodiscard]] Result<> show_watched(const std::string &path, const Render &render) const;
 	// In place of what a terminal shows; after it elsewhere.
 	void redraw(std::string_view picture) const;
 	// Sends `body` and prints the answer.

@@ -59,6 +59,22 @@ TEST_CASE("the table of version skew")
 		}
 }
 
+TEST_CASE("a data plane that is older than the previous release is refused with the way to upgrade")
+{
+	World world;
+	world.add("cp", {.version = "0.1.0+20270105120000.g1a2b3c4d"});
+	world.add("previous", {.parents = {"cp"}, .version = "0.1.0+20270104193011.ga7187f3e"});
+	world.publish();
+	REQUIRE(world.converges(1s));
+	const Machine &old =
+		world.add("old", {.parents = {"cp"}, .version = "0.1.0+20270102192816.g9c8df257"});
+	CHECK_FALSE(world.converges(1s));
+	CHECK(old.status().last_error.ends_with(
+		"is too old: upgrade all nodes to 0.1.0+20270104193011.ga7187f3e first"));
+	CHECK(world.listed("old").rejection().starts_with(
+		"release 0.1.0+20270102192816.g9c8df257 is too old"));
+}
+
 TEST_CASE("revocation is checked first, then the certificate's node id, a second instance, the version")
 {
 	World world;

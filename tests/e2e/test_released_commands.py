@@ -1,10 +1,10 @@
-"""Every command of neuwerkctl still prints the keys and types that a release printed with `-o json`."""
+"""Every command of neuwerkctl still prints the keys and types that the previous release printed with `-o json`."""
 import re
 import unittest
 
 from lab.appliance import ROOT, main
 from lab.released_commands import NOT_COVERED, SCENARIOS
-from lab.released_files import COMPLETE_RELEASES, Json
+from lab.released_files import PREVIOUS_RELEASE, Json
 from lab.released_output import changes, shape_of
 
 
@@ -14,8 +14,8 @@ class ReleasedCommands(unittest.TestCase):
         cls.shapes = {scenario.__name__: scenario() for scenario in SCENARIOS}
 
     def test_no_key_has_vanished_or_changed_its_type(self) -> None:
-        self.assertTrue(COMPLETE_RELEASES)
-        faults = [f"{release.name}, {file.stem}, {change}" for release in COMPLETE_RELEASES for file in release.glob("output-*.txt")
+        self.assertTrue(files := list(PREVIOUS_RELEASE.glob("output-*.txt")))
+        faults = [f"{file.stem}, {change}" for file in files
                   for change in changes(set(file.read_text().splitlines()), self.shapes[file.stem.removeprefix("output-")])]
         self.assertFalse(faults)
 

@@ -1,4 +1,4 @@
-"""This tree uses the fabric keys, events.db and DNS grants of earlier releases, and understands their frames."""
+"""This tree uses the fabric keys, events.db and DNS grants of earlier releases, and understands the frames of the previous one."""
 import contextlib
 import socket
 import unittest
@@ -23,16 +23,16 @@ from lab.released_fabric import (
     members_of,
     peer_of,
 )
-from lab.released_files import LATER_RELEASES, field_names, lost, read_json, set_clock, state_of, unpack
+from lab.released_files import LATER_RELEASES, PREVIOUS_RELEASE, field_names, lost, read_json, set_clock, state_of, unpack
 
 LATER_S = 600  # after the recording; its grants and cache entries last an hour
 
 
 class ReleasedFabric(unittest.TestCase):
-    def for_each_release(self, check: Callable[[Path], None], *archives: str) -> None:
+    def for_each_release(self, check: Callable[[Path], None], *archives: str, releases: list[Path] = LATER_RELEASES) -> None:
         """Starts an appliance from member.tar.xz, with `archives` unpacked into its directory `fabric`."""
-        self.assertTrue(LATER_RELEASES)
-        for release in LATER_RELEASES:
+        self.assertTrue(releases)
+        for release in releases:
             with self.subTest(release.name), appliance("released-fabric") as self.node, self.node._log_on_failure():
                 self.recorded = read_json(release / "member.json")
                 self.node.config |= self.recorded["config"]
@@ -93,7 +93,7 @@ class ReleasedFabric(unittest.TestCase):
             eventually(lambda: self.node.explain(BLOCKED, port=WEB)["verdict"] == "dropped_blocked", "XDP has the block")
             self.assert_events_are_enforced()
             self.assertEqual({reason: count for reason, count in view_of(self.node)["refused"].items() if count}, {})
-        self.for_each_release(check)
+        self.for_each_release(check, releases=[PREVIOUS_RELEASE])
 
 
 if __name__ == "__main__":

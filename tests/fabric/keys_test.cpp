@@ -34,6 +34,25 @@ TEST_CASE("another key, another fabric and another release stay outside")
 	CHECK(world[5].last_reason == world[0].last_reason);
 }
 
+TEST_CASE("a member that is older than the previous release stays outside, and both sides name the upgrade")
+{
+	const std::array releases{"0.1.0+20270105120000.g1a2b3c4d", "0.1.0+20270104193011.ga7187f3e", "0.1.0",
+				  "0.1.0+20270104191407.ge321885a"};
+	World world(1);
+	for (std::size_t index = 0; index < releases.size(); index++) {
+		auto &settings = index == 0 ? world[0].settings : world.add().settings;
+		settings.release = releases[index];
+		settings.requires_same_release = false;
+		world[index].start();
+	}
+	world.run(1min);
+	CHECK(world[0]->members().size() == 3);
+	CHECK(world[0].last_reason ==
+	      "release 0.1.0+20270104191407.ge321885a is too old: upgrade all nodes to "
+	      "0.1.0+20270104193011.ga7187f3e first");
+	CHECK(world[3].last_reason == world[0].last_reason);
+}
+
 TEST_CASE("the key is rotated under events and loss: no member fails, nothing is lost, the old key is gone")
 {
 	World world(5);

@@ -17,9 +17,11 @@ COMPATIBILITY = ROOT / "tests" / "compatibility"
 RELEASES = sorted(path for path in COMPATIBILITY.iterdir() if re.fullmatch("[0-9a-f]{7}", path.name))
 if not os.environ.get("NW_SOAK"):  # The first tier skips the releases between the oldest two and the newest.
     RELEASES = [path for path in RELEASES if path.name not in ("9715302", "33979a2", "1f78f23", "4046488", "9c8df25")]
+# Only this one runs beside this tree, so only it has fixtures of its messages and output.
+PREVIOUS_RELEASE, = (path for path in RELEASES if (path / "frames.txt").exists())
 # The first release had no DNS proxy, fabric, distribution or change of a single rule.
 LATER_RELEASES = [path for path in RELEASES if path.name != "1fcb565"]
-# These also have fixtures of a gateway, its runtime files, a leaderless member and the output of commands.
+# These also have fixtures of a gateway, its runtime files and a leaderless member.
 COMPLETE_RELEASES = [path for path in LATER_RELEASES if path.name not in ("069d3c9", "9715302", "33979a2", "1f78f23")]
 # The pair of 9c8df25 is the only one with a keepalived.conf of format 1, so every tier opens it.
 PAIR_RELEASES = sorted({COMPATIBILITY / "9c8df25", *(path for path in COMPLETE_RELEASES if path.name != "4046488")})

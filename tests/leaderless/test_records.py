@@ -236,19 +236,16 @@ class Separate(KnotTest):
         self.assertEqual((ports_of(new), accounts_of(new), [each["revision"] for each in records_of(new)["conflicts"]]), ([2], ["kept"], [1]))
         self.assertEqual(status_at(recorded, mint(new)), 200)
 
-    def test_a_member_of_an_older_release_keeps_out_the_keys_that_it_would_ignore(self) -> None:
+    def test_a_member_that_is_down_holds_back_the_feature_level_until_it_is_forgotten(self) -> None:
         node, _ = self.knots(2)
         unpack_state(HERE / "format-1.tar.xz", node)  # Its peer n1 has recorded no feature level.
         node.gate = Surroundings(node.gate.namespace)
         node.gate.turn_clock(int((node.directory / "state/recorded-at").read_text()) - int(time.time()))
         node.up().apply(allowing(3))
-        newer = [policy_of(rule("print", "allow", internal=True)),
-                 {**policy_of(rule("listed", "allow", dst_sets=["a"])), "sets": [{"id": "a", "entries": ["192.0.2.1"]}]}]
-        for policy in newer:
-            self.assertIn("upgrade the remaining members first", node.ctl_run("policy", "apply", "-", input=json.dumps(policy)).stderr)
+        newer = policy_of({**rule("watch", "deny", dst_ips=["192.0.2.1"]), "mode": "audit"}) | {"language": 2}
+        self.assertIn("upgrade the remaining members", node.ctl_run("policy", "apply", "-", input=json.dumps(newer)).stderr)
         node.ctl_run("cluster", "forget", "n1", check=True)
-        for policy in newer:
-            node.apply(policy)
+        node.apply(newer)
 
 
 if __name__ == "__main__":

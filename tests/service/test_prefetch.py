@@ -115,14 +115,6 @@ class SlowLists(PrefetchTest):
         self.assertEqual([self.passes(each) for each in addresses.values()], [True, True, True, False])
         self.assertNotIn(("udp", "threat.test"), self.upstream.asked)
 
-    def test_the_first_start_after_an_upgrade_warns(self) -> None:
-        self.appliance.apply(cloud(allow("lines", NAME)))
-        self.appliance.stop()
-        (self.folder / "state" / "prefetch-upgrade").unlink()  # Earlier releases do not write it.
-        self.appliance.start()
-        self.assertTrue(self.check()["warning"])
-        self.assertIn("rule apps/lines; this is new since the upgrade", self.check()["detail"])
-
 
 class SlowSilentClient(PrefetchTest):
     name = "prefetch-silent"

@@ -81,15 +81,14 @@ class Lists(SetsTest):
             self.assertIn("a deny depends on feed 'gone' (threat_action of group 'clients'), which has no entry", printed)
             self.assertNotIn("'working'", printed)
 
-    def test_status_names_a_group_whose_feed_no_longer_limits_its_names(self):
+    def test_only_a_written_hostname_limits_the_names_that_resolve(self):
         upload(self.appliance, "named", "files.example\n")
         self.upstream.add("unlisted.example")
         rules = [rule("named", "allow", dst_sets=["named"]), rule("web", "allow", proto="tcp", dst_ports=[443])]
         every_name = rule("names", "allow", hosts=["*"], proto="tcp", dst_ports=[443])
-        for entries, more, resolves, warns in (([], [], True, True), (["files.example"], [], False, False), ([], [every_name], True, False)):
-            _, status = self.warnings(with_sets([{"id": "named", "feeds": ["named"], "entries": entries}], *rules, *more))
-            self.assertEqual((self.resolve("unlisted.example").rcode != NXDOMAIN, "clients of group 'clients' resolve unlisted names" in status),
-                             (resolves, warns))
+        for entries, more, resolves in (([], [], True), (["files.example"], [], False), ([], [every_name], True)):
+            self.appliance.apply(with_sets([{"id": "named", "feeds": ["named"], "entries": entries}], *rules, *more))
+            self.assertEqual(self.resolve("unlisted.example").rcode != NXDOMAIN, resolves)
 
     def test_diff_names_a_changed_set_and_http_rule(self):
         for name in ("one", "two"):

@@ -153,18 +153,6 @@ class Generic(RoutingTest):
         self.appliance.await_ready()
         self.assertEqual(self.proxied(GUEST), BACKUP)
 
-    def test_status_names_what_an_upgrade_has_changed(self):
-        self.add("rule add from 10.0.1.0/24 table 201")
-        record = self.folder / "state" / "routing-upgrade"  # Earlier releases do not write it.
-        for meanwhile, is_told in ((self.appliance.uninstall, False), (record.unlink, True), (lambda: record.write_text(f"{int(time.time()) - 8 * 86400}\n"), False)):
-            self.appliance.stop()
-            meanwhile()
-            self.appliance.start()
-            for words in ("lookup 201` now sends clients through backup", f"`snat: auto` now uses {APPLIANCE} on outside"):
-                if is_told:
-                    self.await_check("routing", words)
-                self.assertEqual(words in self.appliance.ctl_run("status").stdout, is_told)
-
     def test_the_helper_of_the_proxy_keeps_one_capability_and_is_replaced(self):
         proxy = self.proxy_pid()
         helper, = Path(f"/proc/{proxy}/task/{proxy}/children").read_text().split()

@@ -8,7 +8,6 @@
 #include "policy/injection.h"
 #include "store/records/records.h"
 #include "store/records/secret_record.h"
-#include "store/state/feature_level.h"
 
 #include <boost/json.hpp>
 
@@ -32,7 +31,7 @@ std::vector<std::string> hosts_of_secret(const Services &services, const state::
 }
 
 // No error quotes the value.
-Result<std::string> injected_content(const Services &services, records::InjectedSecret secret)
+Result<std::string> injected_content(records::InjectedSecret secret)
 {
 	if (secret.hosts.size() > policy::injection_host_limit_count)
 		return fail(ErrorKind::invalid_argument,
@@ -48,9 +47,6 @@ Result<std::string> injected_content(const Services &services, records::Injected
 			ErrorKind::invalid_argument,
 			"value: a header cannot carry a line break, another control character, or a blank "
 			"at either end");
-	if (!state::all_members_know(services.store, state::injection_version))
-		return fail(ErrorKind::conflict,
-			    "upgrade the remaining members first: they do not know secrets with hosts");
 	return records::content_of(secret);
 }
 
@@ -68,7 +64,7 @@ Result<std::string> secret_content(const Services &services, const Call &call, c
 		return fail(ErrorKind::invalid_argument,
 			    text("secret ", name, ": it has 1 to ", secret_limit_bytes, " bytes"));
 	if (hosts && !hosts->empty())
-		return injected_content(services, {std::move(value), std::move(*hosts)});
+		return injected_content({std::move(value), std::move(*hosts)});
 	if (records::is_injected_secret(value))
 		return fail(ErrorKind::invalid_argument, "value: it starts with a reserved mark");
 	if (!hosts && current && !hosts_of_secret(services, *current).empty())

@@ -218,7 +218,6 @@ tl::expected<void, Failure> start_and_live(const std::string &config_path, const
 	HostBefore before(files, config.paths.state, !is_first);
 	if (const auto changed = change_settings(before); !changed)
 		return failed(StartStep::host, changed.error());
-	routing_upgrade_time_s(files, config, unix_ms() / 1000);
 	LockoutGuard guard(files, config.paths.state, !is_first);
 	if (const auto safe = ask_about_lockout(guard, config, before); !safe)
 		return failed(StartStep::lockout, safe.error());

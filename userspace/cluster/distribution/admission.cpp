@@ -2,6 +2,7 @@
 #include "cluster/distribution/admission.h"
 
 #include "base/address.h"
+#include "base/previous_release.h"
 #include "base/text.h"
 #include "cluster/distribution/fleet.h"
 
@@ -63,6 +64,8 @@ std::optional<Status> check_identity(const AdmissionRules &rules, const PeerCert
 
 std::optional<Status> check_version(const AdmissionRules &rules, std::string_view version)
 {
+	if (precedes_previous_release(version))
+		return Status{StatusCode::failed_precondition, too_old_message(text("release ", version))};
 	const auto ours = series_of(rules.version), theirs = series_of(version);
 	const bool serves_previous = rules.skew == SkewPolicy::n_minus_1;
 	if (ours && theirs && ours->major == theirs->major &&

@@ -64,11 +64,8 @@ void ObservationTable::put(v1::Observations observations, Instant now)
 		return;
 	Row &row = rows_[observations.node_id()];
 	bytes_ -= std::exchange(row.bytes, 0);
-	std::vector lists{observations.mutable_group_hits(), observations.mutable_threats(),
-			  observations.mutable_findings()};
-	if (observations.has_rule_hits()) // An earlier release sends none.
-		lists.push_back(observations.mutable_rule_hits());
-	for (v1::PackedItems *items : lists) {
+	for (v1::PackedItems *items : {observations.mutable_group_hits(), observations.mutable_threats(),
+				       observations.mutable_findings(), observations.mutable_rule_hits()}) {
 		const std::size_t bytes = std::max<std::size_t>(items->bytes(), items->json().size());
 		if (bytes > items_limit_bytes || bytes_ + row.bytes + bytes > observations_limit_bytes)
 			*items = pack_items(fail(ErrorKind::resource_exhausted,

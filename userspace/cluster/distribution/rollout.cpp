@@ -36,12 +36,9 @@ void add_traffic(Tally &tally, const v1::FleetNode &node)
 						", which the previous revision resolved"));
 	if (is_stale(node))
 		return;
-	// A node of an earlier release reports only its open connections.
-	const std::uint64_t connections = report.active_connections() != 0 ? evidence_min_count : 0;
-	tally.evidence[root_of(node)] +=
-		static_cast<double>(report.has_traffic() ? traffic.allowed() : connections);
+	tally.evidence[root_of(node)] += static_cast<double>(traffic.allowed());
 	tally.has_data_ports |= node.node().has_data_ports();
-	if (report.has_traffic() && !traffic.has_baseline())
+	if (!traffic.has_baseline())
 		tally.without_baseline.insert(node.node().node_id());
 }
 

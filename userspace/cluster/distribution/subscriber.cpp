@@ -1,6 +1,7 @@
 // Handles the data plane's side of a stream.
 #include "cluster/distribution/subscriber.h"
 
+#include "base/previous_release.h"
 #include "base/printable.h"
 #include "base/text.h"
 
@@ -201,7 +202,7 @@ void Subscriber::speak(Instant now)
 		*message.mutable_heartbeat() = fresh_report();
 		deps_.uplink.send(std::move(message));
 	}
-	if (auto changed = welcome_->offers_lists() ? lists_.own_change() : std::nullopt)
+	if (auto changed = lists_.own_change())
 		send_lists_report(std::move(*changed));
 	v1::NodeMessage updates;
 	if (deps_.relay)
@@ -222,10 +223,6 @@ void Subscriber::speak(Instant now)
 void Subscriber::send_observations(Instant now)
 {
 	const auto send = [this](v1::Observations observations) {
-		if (!welcome_->offers_lists()) // An older parent would drop the whole message for its size.
-			observations.clear_threats();
-		if (!welcome_->accepts_rule_hits())
-			observations.clear_rule_hits();
 		v1::NodeMessage message;
 		*message.mutable_observations() = std::move(observations);
 		deps_.uplink.send(std::move(message));
@@ -302,6 +299,8 @@ void Subscriber::welcomed(v1::Welcome welcome)
 			leave("it has no policy either");
 		return;
 	}
+	if (!welcome.accepts_rule_hits()) // A parent does not send its version.
+		return leave(too_old_message("its release"));
 	// The parent's depth may have grown since it accepted the stream. This check also breaks a relay
 	// loop.
 	if (const auto too_deep = check_depth(welcome.depth(), deps_.node.is_relay()))

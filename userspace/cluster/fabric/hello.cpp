@@ -2,6 +2,7 @@
 //
 // Any holder of the shared key can forge a hello but not the signed record in it, so only the record is
 // trusted.
+#include "base/previous_release.h"
 #include "cluster/fabric/keys.h"
 #include "base/printable.h"
 #include "cluster/fabric/sessions.h"
@@ -32,6 +33,16 @@ std::pair<std::uint32_t, std::uint32_t> rank_of(const wire::NodeRecord &record)
 std::string_view major_and_minor(std::string_view release)
 {
 	return release.substr(0, release.find('.', release.find('.') + 1));
+}
+
+// Returns an empty text if a member of that release is accepted.
+std::string refusal_of(std::string_view release, const Settings &settings)
+{
+	if (precedes_previous_release(release))
+		return too_old_message(text("release ", release));
+	if (settings.requires_same_release && major_and_minor(release) != major_and_minor(settings.release))
+		return text("release ", release, " does not go with ", settings.release);
+	return {};
 }
 
 // Sanitises a peer's untrusted text for the log.
@@ -125,12 +136,10 @@ bool Sessions::adopt(Peer &peer, const wire::Hello &hello, wire::Hello &answer)
 			*answer.mutable_later_record() = held.message;
 		return is_same_process;
 	}
-	const Settings &settings = context_.settings;
-	const std::string &release = shown->fields.release();
-	if (settings.requires_same_release && major_and_minor(release) != major_and_minor(settings.release)) {
+	if (const std::string refusal = refusal_of(shown->fields.release(), context_.settings);
+	    !refusal.empty()) {
 		++context_.counters.refused_records;
-		answer.set_refusal(
-			shown_refusal(text("release ", release, " does not go with ", settings.release)));
+		answer.set_refusal(shown_refusal(refusal));
 		context_.listener.on_notice({Notice::Kind::refused, hello.from(), answer.refusal()});
 		return false;
 	}

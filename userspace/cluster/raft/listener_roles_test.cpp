@@ -112,6 +112,7 @@ struct Listening : Lab {
 		const MemberIdentity &self = members[1]->identity();
 		v1::RaftHello hello;
 		hello.set_protocol_version(TransportOptions().protocol_version);
+		hello.set_feature_level(TransportOptions().feature_level);
 		hello.set_cluster_id(self.cluster_id);
 		hello.set_from(self.raft_id);
 		hello.set_to(self.raft_id);

@@ -1,4 +1,4 @@
-// Writes the metrics of requests, the store and the findings, and placeholders for absent features.
+// Writes the metrics of requests, the store and the findings.
 #include "controller/diagnosis/metrics_sections.h"
 
 namespace neuwerk::daemon {
@@ -37,10 +37,6 @@ void add_store_metrics(MetricsPage &page, const StoreNumbers &store)
 		   "Bytes of state.db, raft.db and their WALs.");
 	page.gauge("rocksdb_memtable_bytes", static_cast<double>(store.log_bytes),
 		   "Bytes of raft.db and its WAL.");
-	page.gauge("rocksdb_num_running_compactions", 0,
-		   "Always 0: the store is SQLite, which has no compactions.");
-	page.gauge("rocksdb_num_immutable_memtables", 0,
-		   "Always 0: the store is SQLite, which has no memtables.");
 	page.gauge("store_accepts_writes", store.accepts_writes ? 1 : 0,
 		   "0: the disk is nearly full, or there is no leader.");
 }

@@ -46,12 +46,9 @@ void add_decisions(MetricsPage &page, const char *name, const char *help, const 
 			allowed += model::verdict_fate(i) == "forward" ? (*counts)[i].*what : 0;
 			denied += model::verdict_fate(i) == "drop" ? (*counts)[i].*what : 0;
 		}
-	page.family(name, MetricType::counter,
-		    std::string(help) +
-			    " pending_tls is always 0: a packet counts only with its final verdict.");
+	page.family(name, MetricType::counter, help);
 	page.add(static_cast<double>(allowed), {{"decision", "allow"}});
 	page.add(static_cast<double>(denied), {{"decision", "deny"}});
-	page.add(0, {{"decision", "pending_tls"}});
 }
 
 void add_flow_table(MetricsPage &page, const Numbers &numbers)

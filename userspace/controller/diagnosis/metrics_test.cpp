@@ -191,13 +191,11 @@ TEST_CASE("the metrics reference lists every family")
 		}
 }
 
-TEST_CASE("leases have metrics, and a constant metric is described as constant")
+TEST_CASE("leases have metrics")
 {
 	CHECK(has(metrics_text({}), "\ndhcp_lease_active 0\n"));
 	const std::string page =
 		metrics_text({.store = StoreNumbers{}, .dhcp_lease_expiry_s = 1'800'000'001});
 	CHECK(has(page, "\ndhcp_lease_active 1\n"));
 	CHECK(has(page, "\ndhcp_lease_expiry_epoch 1800000001\n"));
-	CHECK(count_of(page, " Always 0: ") ==
-	      count_of(page, "# HELP neuwerk_threat_") + count_of(page, "# HELP rocksdb_num_"));
 }

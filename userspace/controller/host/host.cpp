@@ -6,7 +6,6 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "controller/host/netlink.h"
-#include "controller/host/upgrade_time.h"
 #include "dataplane/nic/nic.h"
 
 #include <fcntl.h>
@@ -121,13 +120,6 @@ void repair_settings(HostBefore &before, const DataplaneConfig &config)
 		(void)change_port_settings(before, port.interface);
 		(void)ignore_client_routers(before, port);
 	}
-}
-
-// The file outlives `neuwerkd uninstall`, so a later start is not taken for an upgrade.
-std::int64_t routing_upgrade_time_s(Files &files, const Config &config, std::int64_t now_s)
-{
-	return upgrade_time_s(files, config.paths.state + "/routing-upgrade", now_s,
-			      [&] { return has_served(config); });
 }
 
 void remember_nic_setting(HostBefore &before, const dataplane::NicSetting &old)

@@ -30,9 +30,6 @@ namespace neuwerk::daemon {
 [[nodiscard]] Result<> change_port_settings(HostBefore &before, const std::string &interface);
 // Applies the settings of the host and of all ports again, which other programs may have changed.
 void repair_settings(HostBefore &before, const DataplaneConfig &config);
-// Returns the Unix time at which this host was upgraded to a release that follows routing rules, or 0 if it
-// began with one. The first call, early in the first start, stores it in <state>/routing-upgrade.
-std::int64_t routing_upgrade_time_s(Files &files, const Config &config, std::int64_t now_s);
 // The offloads, queues and MTU that the dataplane changes. A driver that refuses an old value gets a warning.
 void remember_nic_setting(HostBefore &before, const dataplane::NicSetting &old);
 void restore_nic_settings(const HostBefore &before);

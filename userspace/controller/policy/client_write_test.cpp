@@ -108,19 +108,12 @@ TEST_CASE_FIXTURE(ControllerFixture, "another policy under another name does not
 	check();
 }
 
-TEST_CASE_FIXTURE(ControllerFixture,
-		  "hosts are refused while a member would ignore them, and their order outlives them")
+TEST_CASE_FIXTURE(ControllerFixture, "the order of hosts outlives them")
 {
 	constexpr std::string_view with_hosts =
 		R"({"source_groups":[{"id":"g","mode":"enforce","sources":{"ips":["10.0.0.5"]},)"
 		R"("rules":[{"id":"r","action":"allow","match":{"hosts":["example.com"]}}]}]})";
 	start();
-	repository.has_older_member = true;
-	const auto refused = write(with_hosts);
-	REQUIRE_FALSE(refused);
-	CHECK(refused.error().what.starts_with("upgrade the remaining members first"));
-	CHECK(write(allow_all));
-	repository.has_older_member = false;
 	CHECK(write(with_hosts));
 	REQUIRE(control->write({.target = api::RuleTarget{"g", "r", {}, true}}));
 	CHECK(policy::parse(repository.state.record.document, policy::Syntax::json)

@@ -147,14 +147,9 @@ public:
 	{
 		return fail(ErrorKind::not_found, "no edits");
 	}
-	std::uint32_t members_level = state::command_version;
-	bool takes_level(std::uint32_t level) const override
-	{
-		return !has_older_member && level <= members_level;
-	}
 	bool takes_newest_language() const override
 	{
-		return takes_level(state::policy_language_version);
+		return !has_older_member;
 	}
 	bool takes_edits() const override
 	{

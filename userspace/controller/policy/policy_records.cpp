@@ -190,13 +190,11 @@ Result<PolicyState> PolicyRecords::head() const
 	const auto stored = NW_TRY(store_.get(state_key));
 	if (!stored)
 		return damaged(state_key, "it is missing, but policy/version is there");
-	auto record = NW_TRY(record_of(state_key, stored->value));
-	state.record = std::move(record);
+	state.record = NW_TRY(record_of(state_key, stored->value));
 	NW_TRY(add_edit(state.record));
 	const auto confirmation = NW_TRY(store_.get(confirm_key));
 	if (confirmation) {
-		const auto pending = NW_TRY(confirmation_of(confirmation->value));
-		state.confirmation = pending;
+		state.confirmation = NW_TRY(confirmation_of(confirmation->value));
 		state.confirmation_key = confirmation->revision;
 	}
 	return state;
@@ -251,14 +249,9 @@ Result<std::vector<policy::RuleEdit>> PolicyRecords::edits(const PolicyRecord &r
 	return found;
 }
 
-bool PolicyRecords::takes_level(std::uint32_t level) const
-{
-	return state::all_members_know(store_, level);
-}
-
 bool PolicyRecords::takes_newest_language() const
 {
-	return takes_level(state::policy_language_version) &&
+	return state::all_members_know(store_, state::policy_language_version) &&
 	       state::all_data_planes_know(store_, state::policy_language_version);
 }
 

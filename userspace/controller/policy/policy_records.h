@@ -31,7 +31,6 @@ public:
 	[[nodiscard]] Result<std::vector<policy::RuleEdit>> edits(const PolicyRecord &record,
 								  std::uint64_t after) const override;
 	[[nodiscard]] bool takes_edits() const override;
-	[[nodiscard]] bool takes_level(std::uint32_t level) const override;
 	[[nodiscard]] bool takes_newest_language() const override;
 	[[nodiscard]] Result<std::vector<PolicyRecord>> history() const override;
 	[[nodiscard]] Result<PolicyRecord> at(std::uint64_t revision) const override;

@@ -46,7 +46,6 @@ public:
 	[[nodiscard]] virtual Result<std::vector<policy::RuleEdit>> edits(const PolicyRecord &record,
 									  std::uint64_t after) const = 0;
 	[[nodiscard]] virtual bool takes_edits() const = 0; // commit() may be given a delta
-	[[nodiscard]] virtual bool takes_level(std::uint32_t level) const = 0;
 	// Whether all members and data planes read the newest version of the policy language.
 	[[nodiscard]] virtual bool takes_newest_language() const = 0;
 	// Newest first, without documents.

@@ -124,8 +124,6 @@ Result<PreparedPolicy> prepare_policy(const PolicyCompiler &compiler, const Curr
 					 write.is_yaml ? policy::Syntax::yaml : policy::Syntax::json,
 					 parse_options(write, config, record), record, current.repository));
 	give_back_if_large(write.document.size()); // the memory of the parse tree
-	if (current.repository)
-		NW_TRY(check_member_support(*current.repository, accepted.policy));
 	std::vector<std::string> set_warnings = compiler.sets.prepare(accepted.policy);
 	auto compiled = NW_TRY(compiler.compile(accepted.policy, config, compiler.facts));
 	const policy::Compile compile_other = [&](const model::Policy &other) {
@@ -151,8 +149,7 @@ Result<PreparedPolicy> prepare_policy(const PolicyCompiler &compiler, const Curr
 	if (write.mode == "enforce")
 		return prepared;
 	prepared.effective = effective_policy(std::move(prepared.effective), write.mode, config);
-	auto softened = NW_TRY(compiler.compile(prepared.effective, config, compiler.facts));
-	prepared.compiled = std::move(softened);
+	prepared.compiled = NW_TRY(compiler.compile(prepared.effective, config, compiler.facts));
 	return prepared;
 }
 

@@ -236,8 +236,7 @@ Result<PolicyWritten> RevisionWriter::apply(const PolicyWrite &write, const Poli
 	auto prepared = NW_TRY(prepare_policy(compiler_, current_, write, config));
 	PolicyRecord next = successor(write, std::move(prepared.stored));
 	next.language = prepared.language;
-	if (current_.repository->takes_level(state::policy_hosts_version))
-		next.yaml = std::move(prepared.yaml);
+	next.yaml = std::move(prepared.yaml);
 	const bool means_the_same = current_.state.record.revision != 0 &&
 				    current_.document.equals(next.document) &&
 				    next.mode == current_.state.record.mode;

@@ -80,13 +80,7 @@ Result<PolicyWritten> RuleEditor::edit(const PolicyWrite &asked, const api::Rule
 	auto prepared = known && !replaces_converted_rule(*known, change)
 				? prepare_edit(change)
 				: fail(ErrorKind::unavailable, "not active");
-	const auto is_supported = [&](const model::Rule &rule) {
-		return check_member_support(*current_.repository, {.source_groups = {{.rules = {rule}}}});
-	};
-	auto delta =
-		prepared && is_supported(prepared->change.rule) && !means_the_same(*known, prepared->change)
-			? delta_of(change)
-			: std::nullopt;
+	auto delta = prepared && !means_the_same(*known, prepared->change) ? delta_of(change) : std::nullopt;
 	std::string why_hidden = delta && prepared->step.is_unreached ? hidden.what : "";
 	auto written = NW_TRY(delta ? commit_edit(write, std::move(*delta), std::move(*prepared))
 				    : edit_document(write, change));

@@ -49,8 +49,7 @@ struct PollerClient::State {
 	bool stopping = false;                   // under mutex
 	grpc::ClientContext *watching = nullptr; // under mutex
 
-	template <typename Message>
-	grpc::Status watch_once(auto call, const std::function<void(Message &)> &take,
+	grpc::Status watch_once(const std::function<void(v1::EventBatch &)> &take,
 				EventPosition *position = nullptr)
 	{
 		grpc::ClientContext context;
@@ -65,15 +64,14 @@ struct PollerClient::State {
 				return grpc::Status::CANCELLED;
 			watching = &context;
 		}
-		const auto stream = ((*stub).*call)(&context, v1::WatchRequest{});
+		const auto stream = stub->WatchBatches(&context, v1::WatchRequest{});
 		if (position) {
 			stream->WaitForInitialMetadata();
-			// A poller of an earlier release has no backlog, and sends no position.
 			if (const auto start = dataplane::position_in(context.GetServerInitialMetadata()))
 				position->set(*start);
 		}
-		for (Message message; stream->Read(&message);)
-			take(message);
+		for (v1::EventBatch batch; stream->Read(&batch);)
+			take(batch);
 		grpc::Status status = stream->Finish(); // The poller or this client is stopping.
 		// A poller that stops waits until its GOAWAY is acknowledged, and serves no new flows
 		// meanwhile. gRPC reads the connection only while a thread waits for it.
@@ -163,18 +161,11 @@ void PollerClient::watch(std::function<dataplane::FlowEvents()> wanted, dataplan
 {
 	state_->watcher = std::thread([state = state_.get(), wanted = std::move(wanted),
 				       take = std::move(take), is_watched = std::move(is_watched)] {
-		using Stub = v1::Dataplane::Stub;
-		do {
-			const grpc::Status status = state->watch_once<v1::EventBatch>(
-				&Stub::WatchBatches, [&](const v1::EventBatch &batch) {
-					dataplane::for_each_event(batch, wanted(), take, is_watched);
-				});
-			if (status.error_code() ==
-			    grpc::StatusCode::UNIMPLEMENTED) // a poller of an earlier release
-				(void)state->watch_once<v1::Event>(&Stub::Watch, [&](const v1::Event &event) {
-					take(dataplane::from_message(event), 1);
-				});
-		} while (state->pause());
+		do
+			(void)state->watch_once([&](const v1::EventBatch &batch) {
+				dataplane::for_each_event(batch, wanted(), take, is_watched);
+			});
+		while (state->pause());
 	});
 }
 
@@ -189,8 +180,7 @@ void PollerClient::watch_batches(std::function<void(v1::EventBatch &)> take)
 		};
 		do
 			if (state->await_socket())
-				(void)state->watch_once<v1::EventBatch>(&v1::Dataplane::Stub::WatchBatches,
-									take_and_advance, &position);
+				(void)state->watch_once(take_and_advance, &position);
 		while (state->pause());
 	});
 }

@@ -141,25 +141,18 @@ public:
 		return grpc::Status::OK;
 	}
 
-	grpc::Status Watch(grpc::ServerContext *context, const v1::WatchRequest *,
-			   grpc::ServerWriter<v1::Event> *writer) override
-	{
-		return stream_events(*context, *writer, [&](const v1::EventBatch &batch) {
-			bool is_open = true;
-			unpack(batch, FlowEvents::each, [&](const v1::Event &event, std::uint64_t) {
-				is_open = is_open && writer->Write(event);
-			});
-			return is_open;
-		});
-	}
-
 	grpc::Status WatchBatches(grpc::ServerContext *context, const v1::WatchRequest *,
 				  grpc::ServerWriter<v1::EventBatch> *writer) override
 	{
 		if (sources_.subscribers->backlog().serve(*context, *writer))
 			return grpc::Status::OK;
-		return stream_events(*context, *writer,
-				     [&](const v1::EventBatch &batch) { return writer->Write(batch); });
+		const auto subscription = sources_.subscribers->subscribe();
+		writer->SendInitialMetadata(); // the client knows from when on it sees everything
+		v1::EventBatch batch;
+		while (!subscription->ended() && !context->IsCancelled())
+			if (subscription->next(batch, cancel_check_period) && !writer->Write(batch))
+				break;
+		return grpc::Status::OK;
 	}
 
 	void stop()
@@ -168,17 +161,6 @@ public:
 	}
 
 private:
-	grpc::Status stream_events(grpc::ServerContext &context, auto &writer, const auto &send)
-	{
-		const auto subscription = sources_.subscribers->subscribe();
-		writer.SendInitialMetadata(); // the client knows from when on it sees everything
-		v1::EventBatch batch;
-		while (!subscription->ended() && !context.IsCancelled())
-			if (subscription->next(batch, cancel_check_period) && !send(batch))
-				break;
-		return grpc::Status::OK;
-	}
-
 	[[nodiscard]] std::optional<FlowRule> tls_rule_of(std::uint32_t index, const nw_flow_line &out) const
 	{
 		return out.kind & NW_LINE_INSPECTED ? sources_.tracker->tls_rules().of(index) : std::nullopt;

@@ -196,8 +196,6 @@ Result<> Blocklist::check_block(const EventRequest &request, EmittedEvent &event
 	if (before != blocks.end() && before->until_ms > block.until_ms)
 		event.warnings.push_back(text("this shortens the block by ", before->by,
 					      ", which lasted until ", format_time(before->until_ms)));
-	if (!network.address.is_ipv4())
-		warn_of_older_members(request, event);
 	if (network.length != network.address.bit_count())
 		return {};
 	return check_host(network.address, request, event);
@@ -263,19 +261,6 @@ void Blocklist::follow_hosts(const std::stop_token &stop)
 		hosts_->follow([this] { applier_.refresh(); }, stop);
 		due = context_.clock.now() + follow_period;
 		std::this_thread::sleep_for(shortest_pause);
-	}
-}
-
-void Blocklist::warn_of_older_members(const EventRequest &request, EmittedEvent &event) const
-{
-	for (const auto &link : fabric_.links().all()) {
-		const auto count = std::ranges::count_if(link->members(), [](const fabric::Member &member) {
-			return is_up(member) && !member.about.empty() && !about_of(member).blocks_ipv6();
-		});
-		if (count != 0 && (request.fabric.empty() || request.fabric == link->config().name))
-			event.warnings.push_back(
-				text("fabric ", link->config().name, ": ", count,
-				     " of its members ignore IPv6 blocks until they are upgraded"));
 	}
 }
 

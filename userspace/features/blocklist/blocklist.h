@@ -55,7 +55,6 @@ private:
 					  EmittedEvent &event) const;
 	void share_with_cluster(EmittedEvent &event);
 	void follow_hosts(const std::stop_token &stop);
-	void warn_of_older_members(const EventRequest &request, EmittedEvent &event) const;
 	[[nodiscard]] Result<> enforce(std::span<const dataplane::Block> table);
 
 	Context &context_;

@@ -199,12 +199,6 @@ void Dns::add_checks(Checks &checks) const
 		check.ok = false;
 		check.detail = listeners.error().what;
 	}
-	// A node without ports speaks for its data planes.
-	if (const std::string opened = active ? active->rules.opened_groups_warning() : "";
-	    check.ok && !opened.empty() && (is_on() || context_.config.dataplane.ports.empty())) {
-		check.is_warning = true;
-		check.detail += "; " + opened;
-	}
 	if (check.ok && prefetch_)
 		prefetch_->add_to(check);
 	set_check(checks, std::move(check));

@@ -4,7 +4,6 @@
 #include "base/text.h"
 #include "controller/component/context.h"
 #include "controller/component/metrics_page.h"
-#include "controller/host/upgrade_time.h"
 #include "controller/sets/named/named_sets.h"
 
 #include <algorithm>
@@ -14,15 +13,7 @@ namespace neuwerk::daemon {
 namespace {
 
 constexpr std::size_t named_rule_limit_count = 100; // in one list
-constexpr std::int64_t upgrade_warning_s = std::int64_t{7} * 86'400;
 constexpr std::chrono::seconds tolerated_delay{60};
-
-std::int64_t prefetch_upgrade_time_s(const Context &context)
-{
-	const std::string &state = context.config.paths.state;
-	return upgrade_time_s(context.files, state + "/prefetch-upgrade", context.now_ms() / 1000,
-			      [&] { return context.files.read(state + "/grants").has_value(); });
-}
 
 using EntryVisitor = std::function<bool(std::string_view)>;
 
@@ -74,7 +65,6 @@ NamePrefetch::NamePrefetch(const Context &context, const NamedSets &sets, names:
 			   DnsServer &server)
     : context_(context), sets_(sets), server_(server),
       is_enabled_(context.config.of<DnsConfig>().prefetch_queries_per_second != 0),
-      upgraded_s_(prefetch_upgrade_time_s(context)),
       prefetcher_(context.clock, grants, context.config.of<DnsConfig>().proxy,
 		  context.config.of<DnsConfig>().prefetch_queries_per_second)
 {
@@ -134,12 +124,8 @@ void NamePrefetch::add_to(Check &check) const
 		check.detail += text("; ", what...);
 	};
 	const std::lock_guard lock(mutex_);
-	if (const std::string effect = effect_of(summary_); !effect.empty()) {
+	if (const std::string effect = effect_of(summary_); !effect.empty())
 		check.detail += "; " + effect;
-		if (upgraded_s_ != 0 && context_.now_ms() / 1000 < upgraded_s_ + upgrade_warning_s)
-			warn("this is new since the upgrade, so check that these rules should match traffic "
-			     "without a server name, such as SSH");
-	}
 	if (summary_.is_cut)
 		warn("only the first ", names::PrefetchList::limit_count,
 		     " names are resolved ahead of time");

@@ -14,7 +14,6 @@ struct Context;
 // Safe from every thread.
 class NamePrefetch {
 public:
-	// Construct it before the grants are first saved: saved grants show that an earlier release has run.
 	NamePrefetch(const Context &context, const NamedSets &sets, names::Grants &grants, DnsServer &server);
 
 	void start(); // when the DNS proxy runs
@@ -36,7 +35,6 @@ private:
 	const NamedSets &sets_;
 	DnsServer &server_;
 	const bool is_enabled_;
-	const std::int64_t upgraded_s_; // Unix time; 0: this node began with a release that prefetches
 	names::Prefetcher prefetcher_;
 
 	mutable std::mutex mutex_;

@@ -96,7 +96,7 @@ private:
 	std::jthread timer_thread_, join_thread_; // last, because they use the other members
 };
 
-// The statuses of a response to grants or to a greeting. An older release answers 400.
+// The statuses of a response to grants or to a greeting.
 inline constexpr int status_forwarding = 200, status_not_forwarding = 202;
 // The member has not learned of this node yet. That counts as no response.
 inline constexpr int status_unknown_member = 409;

@@ -4,7 +4,6 @@
 #include "base/heap.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "store/state/feature_level.h"
 #include "base/timestamps.h"
 #include "store/records/records.h"
 
@@ -142,13 +141,9 @@ Result<> Repository::put(const Definition &feed, std::optional<std::string> cont
 {
 	if (content && !feed.url.empty())
 		return fail(ErrorKind::invalid_argument, "a feed has either a url or uploaded content");
-	if (feed.includes_subdomains && !state::all_members_know(deps_.store, state::list_options_version))
-		return fail(ErrorKind::conflict,
-			    "upgrade the remaining members first: they do not know include_subdomains");
 	std::optional<Version> version;
 	if (content) {
-		auto made = NW_TRY(read(feed, pages_of(std::move(*content))));
-		version = std::move(made);
+		version = NW_TRY(read(feed, pages_of(std::move(*content))));
 	}
 	const std::scoped_lock lock(write_mutex_);
 	const auto all = NW_TRY(list());

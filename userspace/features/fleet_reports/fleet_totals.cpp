@@ -29,11 +29,7 @@ v1::PackedItems packed_list(const v1::Observations &node, distribution::Observed
 	case Part::answer:
 		return node.answer();
 	case Part::rule_hits:
-		return node.has_rule_hits()
-			       ? node.rule_hits()
-			       : distribution::pack_items(
-					 fail(ErrorKind::unavailable,
-					      "it or its parent needs an upgrade to report rule hits"));
+		return node.rule_hits();
 	case Part::counters:
 		break;
 	}

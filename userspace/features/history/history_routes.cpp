@@ -99,20 +99,10 @@ api::Response search_history(api::Services &services, HistoryViews &views, std::
 	const bool is_csv = query.flag("csv");
 	if (query.refusal)
 		return *query.refusal;
-	// A node of an earlier release ignores named_clients, and sends no source.
 	const auto take = [&](boost::json::value item) {
-		boost::json::object &record = item.as_object();
-		if (!record.contains("stopped")) {
-			const std::string client(record.at("client").as_string());
-			if (!filter.named_clients.empty() &&
-			    !std::ranges::binary_search(filter.named_clients,
-							parse_address(client).value_or(Address())))
-				return;
-			record.emplace("hostname_source", record.at("hostname") == ""  ? ""
-							  : record.at("kind") == "dns" ? "observed"
-										       : "unknown");
-			record["label"] = label_of(services.store, client);
-		}
+		if (boost::json::object &record = item.as_object(); !record.contains("stopped"))
+			record["label"] =
+				label_of(services.store, std::string(record.at("client").as_string()));
 		page.add(item);
 	};
 	auto coverage = views.visit_all(services, call, parameters, take);

@@ -15,7 +15,6 @@ using namespace std::chrono_literals;
 
 constexpr Duration repair_pause = 10ms, survey_pause = 250ms;
 constexpr Duration survey_period = 30s; // for what netlink does not report
-constexpr std::int64_t upgrade_notice_days = 7;
 
 } // namespace
 
@@ -23,7 +22,6 @@ Result<> RoutingGuard::start(Phase phase)
 {
 	if (phase != Phase::enforce || context_.config.dataplane.ports.empty())
 		return {};
-	upgraded_s_ = routing_upgrade_time_s(context_.files, context_.config, unix_ms() / 1000);
 	constexpr std::uint32_t all =
 		HostWatch::links_and_addresses | HostWatch::rules | HostWatch::routes | HostWatch::settings;
 	return context_.startup.retry("routing rules", [this] {
@@ -58,11 +56,6 @@ void RoutingGuard::survey()
 		surveyed ? std::move(*surveyed)
 			 : RoutingFindings{.warnings = {"the routing rules cannot be checked: " +
 							surveyed.error().what}};
-	const std::chrono::seconds since_upgrade(std::abs(unix_ms() / 1000 - upgraded_s_));
-	if (upgraded_s_ != 0 && since_upgrade < std::chrono::days(upgrade_notice_days))
-		for (const std::string &change : found.changes)
-			found.warnings.push_back(text("changed by the upgrade (shown for ",
-						      upgrade_notice_days, " days): ", change));
 	const std::scoped_lock lock(mutex_);
 	for (const auto lines : {&RoutingFindings::faults, &RoutingFindings::warnings})
 		for (const std::string &line : found.*lines)

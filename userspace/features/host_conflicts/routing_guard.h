@@ -22,7 +22,6 @@ private:
 	void survey();
 
 	Context &context_;
-	std::int64_t upgraded_s_ = 0; // the Unix time of the first start after an earlier release; 0: none
 	HostWatch rule_watch_, route_watch_;
 	mutable std::mutex mutex_; // for findings_
 	RoutingFindings findings_;

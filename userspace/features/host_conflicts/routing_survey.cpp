@@ -69,12 +69,6 @@ std::vector<Network> networks_beyond_data_ports(const Facts &facts, IpFamily fam
 	return found;
 }
 
-std::string describe(const Route &route)
-{
-	return text("through ", route.interface,
-		    route.gateway.is_unspecified() ? "" : " to " + format_address(route.gateway));
-}
-
 struct Survey {
 	const DataplaneConfig &config;
 	const Facts &facts;
@@ -191,12 +185,6 @@ struct Survey {
 				text(cause, " sends clients to ", found->route->interface,
 				     ", which is no outside port, so their packets are "
 				     "dropped: change that, or list the interface in dataplane.ports"));
-		if (found->route != *of_host && side_of(*of_host) != NW_SIDE_UNUSED)
-			findings.changes.push_back(
-				text(cause,
-				     found->route ? " now sends clients " + describe(*found->route)
-						  : " now drops the packets of clients",
-				     ", and they left ", describe(**of_host), " before"));
 	}
 };
 
@@ -204,21 +192,12 @@ void check_addresses(const DataplaneConfig &config, const Facts &facts, RoutingF
 {
 	const auto settings = settings_of(config, facts);
 	for (const DataPortState &port : facts)
-		for (const Address &address : further_addresses(config, facts, port)) {
+		for (const Address &address : further_addresses(config, facts, port))
 			if (settings && std::ranges::count(settings->external, address) == 0)
 				findings.warnings.push_back(
 					text("`snat: auto` does not use ", format_address(address), " on ",
 					     port.interface, ": the limit is ", int{NW_EXTERNAL_LIMIT},
 					     " external addresses"));
-			else
-				findings.changes.push_back(
-					text("`snat: auto` now uses ",
-					     format_address(default_pool(config, facts, port).front()),
-					     " on ", port.interface, " for the default route and ",
-					     format_address(address),
-					     " for next hops in its network, and port forwards answer on "
-					     "both; it used only the port's first address before"));
-		}
 }
 
 void shorten(std::vector<std::string> &lines)
@@ -258,7 +237,7 @@ Result<RoutingFindings> survey_routing(const DataplaneConfig &config, const Fact
 			survey.check_rule(entry);
 	}
 	check_addresses(config, facts, findings);
-	for (std::vector<std::string> *lines : {&findings.faults, &findings.warnings, &findings.changes})
+	for (std::vector<std::string> *lines : {&findings.faults, &findings.warnings})
 		shorten(*lines);
 	return findings;
 }

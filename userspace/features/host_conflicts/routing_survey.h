@@ -8,7 +8,6 @@ namespace neuwerk::daemon {
 struct RoutingFindings {
 	std::vector<std::string> faults;   // each with its cause and remedy
 	std::vector<std::string> warnings; // the same
-	std::vector<std::string> changes;  // what releases up to 9c8df257 did differently on this host
 };
 
 // Expects that Neuwerk's routing rules are in place.

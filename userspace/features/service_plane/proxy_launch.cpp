@@ -93,9 +93,6 @@ v1::ProxySettings proxy_settings_of(const Config &config, const Facts &facts)
 	for (std::string &name : inside_ports_of(config))
 		settings.add_inside_devices(std::move(name));
 	settings.set_egress_device(outside_port(config.dataplane).interface);
-	for (const dataplane::PortSpec &port : config.dataplane.ports)
-		if (port.side != NW_SIDE_INSIDE && port.interface != settings.egress_device())
-			settings.add_further_egress_devices(port.interface);
 	if (const auto dataplane = settings_of(config.dataplane, facts);
 	    dataplane && !dataplane->external.empty())
 		settings.set_source_ipv4(format_address(dataplane->external.front()));

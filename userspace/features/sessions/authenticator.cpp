@@ -159,7 +159,7 @@ std::vector<fabric::NodeId> Authenticator::members_with_own_keys() const
 	return found;
 }
 
-// Members with common records need no routing, and those of an older release read only a plain token.
+// Members with common records need no routing.
 std::string Authenticator::routed_cookie(const std::string &token) const
 {
 	const auto members = links_.find(config_.routing_fabric).map(&Link::members);

@@ -84,7 +84,7 @@ Response flows(Reports &reports, const Call &call)
 	if (!filter)
 		return error_response(filter.error());
 	Response response = as_json(reports.flows(*filter));
-	// Clients use this to detect an older neuwerkd, which ignores filters and lists everything.
+	// neuwerkctl of a7187f3e refuses a filtered list without this header.
 	response.headers.emplace_back("x-neuwerk-filtered", "true");
 	return response;
 }

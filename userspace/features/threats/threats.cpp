@@ -357,9 +357,6 @@ void Threats::add_metrics(MetricsPage &page) const
 	page.add_histogram({}, backfill_count_, std::chrono::duration<double>(backfill_time_).count(), {});
 	page.counter("neuwerk_threat_observation_enqueue_failures_total", dropped_count_,
 		     "Matches that were dropped because too many arrived at once");
-	constexpr std::string_view no_enrichment = "Always 0: Neuwerk sends no indicator to another service.";
-	page.counter("neuwerk_threat_enrichment_requests_total", 0, no_enrichment);
-	page.gauge("neuwerk_threat_enrichment_queue_depth", 0, no_enrichment);
 }
 
 } // namespace neuwerk::daemon

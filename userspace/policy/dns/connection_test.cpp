@@ -47,28 +47,4 @@ TEST_CASE("a TLS rule denies an absent server name, but not an unknown one")
 	CHECK(predict_with(rules, {.packet = https, .name = "b.test", .may_have_name = true}).is_inspected);
 }
 
-TEST_CASE("the warning names the groups whose clients resolve more than in release 40464886")
-{
-	const auto warning = [](const char *second_network, const char *mode = "enforce") {
-		const auto written =
-			policy::parse(
-				text("default_policy: deny\nsets: [{id: s, feeds: [list]}]\nsource_groups: "
-				     "[{id: listed, mode: enforce, "
-				     "sources: {cidrs: [10.0.0.0/16]}, rules: [{id: r, action: allow, match: "
-				     "{dst_sets: [s]}}]},"
-				     "{id: web, default_action: deny, mode: ",
-				     mode, ", sources: {cidrs: [", second_network,
-				     "]}, rules: [{id: r, action: allow, match: {dst_ports: [443]}}]}]"),
-				policy::Syntax::yaml)
-				.value();
-		policy::SetBindings bindings;
-		bindings.feeds["list"].parts = {{.set = 1, .has_names = true}};
-		return NameRules(written, policy::compile(written, {}, {}, bindings).value())
-			.opened_groups_warning();
-	};
-	CHECK(warning("10.0.1.0/24").starts_with("clients of groups 'listed', 'web' resolve unlisted names"));
-	CHECK(warning("10.1.0.0/24").empty());
-	CHECK(warning("10.0.1.0/24", "audit").empty());
-}
-
 } // namespace neuwerk::names

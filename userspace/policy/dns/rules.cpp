@@ -12,8 +12,6 @@ using model::GroupNumber;
 
 namespace {
 
-constexpr std::size_t named_group_limit_count = 100; // in one warning
-
 // It wraps around at the end of the address space.
 Address address_after(const Network &network)
 {
@@ -117,24 +115,6 @@ std::vector<std::vector<GroupNumber>> NameRules::successors(const NameRules &bef
 		groups.erase(std::ranges::unique(groups).begin(), groups.end());
 	}
 	return found;
-}
-
-std::string NameRules::opened_groups_warning() const
-{
-	const std::set<GroupNumber> &opened = tables_->opened_groups;
-	if (opened.empty())
-		return {};
-	std::string names;
-	for (std::size_t count = 0; const GroupNumber group : opened)
-		if (count++ < named_group_limit_count)
-			names += text(count == 1 ? "'" : ", '", group_name(group), '\'');
-	if (opened.size() > named_group_limit_count)
-		names += text(" and ", opened.size() - named_group_limit_count, " more");
-	return text(
-		"clients of ", opened.size() == 1 ? "group " : "groups ", names,
-		" resolve unlisted names, which releases up to 40464886 denied: a rule allows any "
-		"destination, and only feeds supply the allowed hostnames. To deny unlisted names, write "
-		"one hostname into the set. To keep them, also allow that rule's traffic with hosts: ['*']");
 }
 
 bool NameRules::has_hostname_rules() const

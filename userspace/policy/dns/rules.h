@@ -87,10 +87,6 @@ public:
 	[[nodiscard]] std::vector<model::GroupNumber> heirs(const NameRules &before, model::GroupNumber group,
 							    std::string_view name) const;
 
-	// Names the groups whose clients resolve every name only because the hostnames of feeds do not count.
-	// Returns an empty text if there is none.
-	[[nodiscard]] std::string opened_groups_warning() const;
-
 	[[nodiscard]] bool has_hostname_rules() const;
 	[[nodiscard]] bool has_packet_order() const;
 	// Whether both give every client the same answer for every name, as far as their rules show.

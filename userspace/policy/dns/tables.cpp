@@ -67,8 +67,6 @@ NameGroup name_group_of(const model::SourceGroup &group, model::GroupNumber numb
 		const model::Rule &written = group.rules[index];
 		out.allows_by_name |= !out.last && written.action == model::Action::allow &&
 				      written.has_written_names.value_or(has_names(written.match));
-		out.allows_by_feed_name |= !out.last && written.action == model::Action::allow &&
-					   has_names(written.match) && written.has_written_names == false;
 		if (!has_names(written.match) &&
 		    (out.last || !policy::has_any_destination(written.match) || only_reports(group, written)))
 			continue;
@@ -146,28 +144,6 @@ NameRules::Tables::Tables(const model::Policy &policy, const Clients &clients)
 		tls_rules = inspection::Rules::of_image(image).value_or(nullptr);
 	index_sources();
 	index_parents(policy);
-	find_opened_groups();
-}
-
-// Clients differ only by the innermost network of a group that contains them.
-void NameRules::Tables::find_opened_groups()
-{
-	if (!has_packet_order || std::ranges::none_of(groups, &NameGroup::allows_by_feed_name))
-		return;
-	for (const NameGroup &group : groups)
-		for (const Network &network : group.sources.networks()) {
-			const std::vector<std::uint32_t> ranks = deciding.ranks(network);
-			const NameVerdict verdict = fallback(network, ranks);
-			if (!verdict.is_allowed || fallback(network, ranks, true).is_allowed)
-				continue;
-			opened_groups.insert(verdict.group);
-			for (const std::uint32_t rank : ranks) {
-				if (ranked(rank).allows_by_feed_name)
-					opened_groups.insert(ranked(rank).number);
-				if (ranked(rank).last)
-					break;
-			}
-		}
 }
 
 void NameRules::Tables::index_sources()
@@ -232,8 +208,7 @@ model::GroupNumber NameRules::Tables::first_group(const Network &clients) const
 	return rank == SourceIndex::none ? NW_NO_GROUP : ranked(rank).number;
 }
 
-NameVerdict NameRules::Tables::fallback(const Network &clients, std::span<const std::uint32_t> ranks,
-					bool counts_feeds) const
+NameVerdict NameRules::Tables::fallback(const Network &clients, std::span<const std::uint32_t> ranks) const
 {
 	NameVerdict verdict{allows_by_default || is_audited, first_group(clients), NW_NO_RULE,
 			    !allows_by_default};
@@ -243,7 +218,7 @@ NameVerdict NameRules::Tables::fallback(const Network &clients, std::span<const 
 	bool allows_by_name = false;
 	for (const std::uint32_t rank : ranks) {
 		const NameGroup &group = ranked(rank);
-		allows_by_name |= group.allows_by_name || (counts_feeds && group.allows_by_feed_name);
+		allows_by_name |= group.allows_by_name;
 		open = !open && group.open ? &group : open;
 		if (group.last) {
 			verdict = {!group.last->denies || group.last->is_audited, group.number,

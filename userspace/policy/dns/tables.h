@@ -40,7 +40,6 @@ struct NameGroup {
 	policy::NamePatterns patterns{{}};
 	std::vector<std::uint32_t> by_pattern = {}, by_set = {}, by_index = {}; // positions in `rules`
 	bool allows_by_name = false, takes_any_resolver = false;
-	bool allows_by_feed_name = false; // A rule allows hostnames that only a feed supplies.
 	std::uint32_t rank = 0;
 	// The first rule that allows some traffic to any destination, and the rule or default that matches
 	// all remaining packets.
@@ -60,10 +59,9 @@ struct NameRules::Tables {
 	// The rule of a value in the index of hosts; null if no packet reaches it.
 	[[nodiscard]] const NameRule *rule_of(std::uint32_t value) const;
 	[[nodiscard]] model::GroupNumber first_group(const Network &clients) const;
-	// The verdict for a name that no rule decides. `ranks` come from `deciding`. With `counts_feeds`,
-	// it is the verdict of the releases up to 40464886.
-	[[nodiscard]] NameVerdict fallback(const Network &clients, std::span<const std::uint32_t> ranks,
-					   bool counts_feeds = false) const;
+	// The verdict for a name that no rule decides. `ranks` come from `deciding`.
+	[[nodiscard]] NameVerdict fallback(const Network &clients,
+					   std::span<const std::uint32_t> ranks) const;
 	[[nodiscard]] const NameGroup &ranked(std::uint32_t rank) const
 	{
 		return groups[order[rank]];
@@ -81,14 +79,12 @@ struct NameRules::Tables {
 	sets::SetTables sets;
 	std::vector<std::string> private_domains;
 	std::vector<Network> open_networks; // whose clients resolve names that no rule mentions
-	std::set<model::GroupNumber> opened_groups;
 	std::shared_ptr<const inspection::Rules> tls_rules; // null if the policy has none
 	bool has_packet_order, allows_by_default, is_audited;
 	bool has_names = false, has_audit_rules = false, has_denials = false;
 
 private:
 	void index_sources();
-	void find_opened_groups();
 	void index_parents(const model::Policy &policy);
 };
 

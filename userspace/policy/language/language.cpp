@@ -1,6 +1,5 @@
 // Holds the table of the policy language. scripts/tidy --fix copies its text into docs/reference/policy.md.
 #include "policy/language/language.h"
-#include "policy/language/levels.h"
 
 #include <array>
 #include <cstddef>
@@ -193,19 +192,6 @@ constexpr Key keys[] = {
 	{test, "forward_to", Absent::stays, may, target, none, "any", "Target that a port forward must choose. It implies `inbound: true`."},
 	{test, "rule", Absent::stays, may, rule_name, none, "any", "Rule that must decide the result."},
 };
-
-// A key counts if document_of() writes it. That omits defaults, and adds `address` to a test with a hostname.
-constexpr KeyLevel levels[] = {
-	{4, document, "sets"}, {4, none, "expires"}, {4, group, "threat_action"}, {4, sources, "kubernetes"},
-	{3, match, "hosts"}, {3, match, "proto", "[]"}, {3, test, "address"},
-	{5, document, "default_policy", "reject"}, {5, group, "default_action", "reject"}, {5, rule, "action", "reject"}, {5, test, "expect", "reject"},
-	{5, none, "inbound"}, {5, match, "internal"}, {5, none, "proto", "50"}, {5, none, "proto", "47"}, // ESP and GRE
-	{6, group, "any_resolver"},
-	{7, inbound, "action", "deny"},
-	{8, none, "enabled"},
-	{9, match, "asymmetric"},
-	{10, document, "inject"},
-};
 // clang-format on
 
 // Indexes the keys of each kind, because readers look them up for every object of a document.
@@ -251,11 +237,6 @@ std::span<const Key> keys_of(Kind object)
 std::span<const ObjectKind> object_kinds()
 {
 	return objects_of_a_document;
-}
-
-std::span<const KeyLevel> key_levels()
-{
-	return levels;
 }
 
 std::vector<std::string> known_keys()

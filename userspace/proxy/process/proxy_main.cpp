@@ -97,22 +97,14 @@ std::span<const Value> map_for_reading(const std::string &path, std::vector<data
 dataplane::DataplaneMemory open_memory(const std::string &bpffs, std::vector<dataplane::Map> &owner,
 				       sets::SetTables sets)
 {
-	static_assert(sizeof(nw_config) <= 4096, "the shorter map of an older neuwerkd has one page");
-	owner.push_back(required(dataplane::Map::open_extended(bpffs + "/config", sizeof(nw_config),
-							       dataplane::Access::read)));
-	dataplane::DataplaneMemory memory{
-		.config = owner.back().as<nw_config>(),
+	return {.config = map_for_reading<nw_config>(bpffs + "/config", owner).data(),
 		.active = map_for_reading<nw_policy_active>(bpffs + "/policy_active", owner).data(),
 		.nodes = map_for_reading<nw_policy_node>(bpffs + "/policy_nodes", owner),
 		.decisions = map_for_reading<nw_decision>(bpffs + "/policy_decisions", owner),
 		.grants = map_for_reading<__u64>(bpffs + "/grants", owner),
-		.sets = sets};
-	// During an upgrade, an older neuwerkd can start this program before these maps exist.
-	if (access((bpffs + "/nat_config").c_str(), F_OK) == 0) {
-		memory.gateways = map_for_reading<nw_gateway_policy>(bpffs + "/gateway_policy", owner);
-		memory.nat = map_for_reading<nw_nat_config>(bpffs + "/nat_config", owner).data();
-	}
-	return memory;
+		.sets = sets,
+		.gateways = map_for_reading<nw_gateway_policy>(bpffs + "/gateway_policy", owner),
+		.nat = map_for_reading<nw_nat_config>(bpffs + "/nat_config", owner).data()};
 }
 
 // SNAT never uses the host's own ports, so a proxy on those needs no flow table.

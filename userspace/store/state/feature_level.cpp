@@ -15,15 +15,13 @@ bool all_records_have(const Store &store, std::string_view prefix, std::uint32_t
 	const auto nodes = store.list(prefix);
 	return nodes && std::ranges::all_of(*nodes, [&](const Record &node) {
 		       const auto fields = json_fields::object_of(node.value).value_or(boost::json::object());
-		       return json_fields::integer_member(fields, "feature_level")
-				      .value_or(policy_hosts_version) >= level;
+		       return json_fields::integer_member(fields, "feature_level").value_or(0) >= level;
 	       });
 }
 
 } // namespace
 
-// Each leaderless member records its own feature level, which also counts while it is down. The releases
-// that recorded none have at least the level of `hosts`.
+// Each leaderless member records its own feature level, which also counts while it is down.
 bool all_members_know(const Store &store, std::uint32_t level)
 {
 	return store.is_intercepted() ? all_records_have(store, records::key::leaderless_members, level)

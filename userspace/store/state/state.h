@@ -29,12 +29,8 @@ inline constexpr std::size_t operations_limit = 4096;                   // in on
 // what needs more is refused until the last of them is upgraded. A node that never was in a cluster has no
 // such record.
 inline constexpr std::uint32_t command_version = 11;
-inline constexpr std::uint32_t policy_edits_version = 2; // an older member would miss their documents
-inline constexpr std::uint32_t policy_hosts_version = 3; // an older member would ignore match.hosts
-inline constexpr std::uint32_t list_options_version = 7; // inbound denies and feeds, and include_subdomains
-inline constexpr std::uint32_t injection_version = 10;   // `inject`, and secrets with hosts
+inline constexpr std::uint32_t policy_edits_version = 2;     // an older member would miss their documents
 inline constexpr std::uint32_t policy_language_version = 11; // policies in language 2
-// The table in policy/language/language.cpp has the version that each key of a policy needs.
 
 struct Record {
 	std::string key;

@@ -71,14 +71,9 @@ void Summary::add(const boost::json::value &other)
 			const auto verdict =
 				std::ranges::find(verdict_names, std::string_view(text_of("verdict"))) -
 				verdict_names.begin();
-			// A node of an earlier release sends no source.
-			const bool is_address = text_of("name").empty() || parse_address(text_of("name"));
-			const std::string source = item.as_object().contains("name_source")
-							   ? text_of("name_source")
-						   : is_address ? ""
-								: "unknown";
 			count({text_of("name"), text_of("service"), text_of("direction") == "inbound",
-			       std::min(static_cast<Verdict>(verdict), Verdict::denied), source},
+			       std::min(static_cast<Verdict>(verdict), Verdict::denied),
+			       text_of("name_source")},
 			      {{item.at("count").as_int64(), item.at("bytes_out").as_int64(),
 				item.at("bytes_in").as_int64()},
 			       item.at("last_ms").as_int64()});

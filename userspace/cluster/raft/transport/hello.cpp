@@ -1,6 +1,7 @@
 // Checks that the hellos of two members are compatible.
 #include "cluster/raft/transport/hello.h"
 
+#include "base/previous_release.h"
 #include "base/text.h"
 
 #include <algorithm>
@@ -18,6 +19,9 @@ Result<> check_hello(const Hello &theirs, const Hello &ours, consensus::NodeId c
 		    std::min(theirs.protocol_version, ours.protocol_version) >
 	    1)
 		return differ("protocol version", theirs.protocol_version, ours.protocol_version);
+	if (theirs.feature_level < previous_release_level)
+		return fail(ErrorKind::conflict, too_old_message(text("hello: a member with feature level ",
+								      theirs.feature_level)));
 	if (theirs.cluster_id != ours.cluster_id)
 		return differ("cluster id", theirs.cluster_id, ours.cluster_id);
 	if (theirs.from != certified)

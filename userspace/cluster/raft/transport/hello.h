@@ -18,8 +18,8 @@ struct Hello {
 };
 
 // Checks that `theirs` matches `ours`. `certified` is the raft id of the peer's certificate. Fails with
-// conflict and names the first difference, with both values. Terms and feature levels may differ, and
-// protocol versions may differ by one.
+// conflict and names the first difference, with both values. Terms may differ, protocol versions may differ
+// by one, and the feature level must be at least that of the previous release.
 [[nodiscard]] Result<> check_hello(const Hello &theirs, const Hello &ours, consensus::NodeId certified);
 
 } // namespace neuwerk::cluster

@@ -222,8 +222,8 @@ TEST_CASE("queued messages go stale after an election timeout offline, but not i
 
 TEST_CASE("an incompatible hello names the difference, and feature levels may differ")
 {
-	const Hello ours{1, 1, "11111111-1111-4111-8111-111111111111", 7, 8, 3};
-	const Hello theirs{1, 2, ours.cluster_id, 8, 7, 99};
+	const Hello ours{1, 11, "11111111-1111-4111-8111-111111111111", 7, 8, 3};
+	const Hello theirs{1, 10, ours.cluster_id, 8, 7, 99};
 	CHECK(check_hello(theirs, ours, 8));
 	const auto refusal = [&](auto change) {
 		Hello changed = theirs;
@@ -234,6 +234,9 @@ TEST_CASE("an incompatible hello names the difference, and feature levels may di
 	CHECK(refusal([](Hello &h) { h.protocol_version = 3; }) ==
 	      "hello: protocol version differs: 3 from the peer, 1 here");
 	CHECK(refusal([](Hello &h) { h.protocol_version = 2; }) == "taken");
+	CHECK(refusal([](Hello &h) { h.feature_level = 9; }) ==
+	      "hello: a member with feature level 9 is too old: upgrade all nodes to "
+	      "0.1.0+20270104193011.ga7187f3e first");
 	CHECK(refusal([](Hello &h) { h.cluster_id = "x"; }) ==
 	      "hello: cluster id differs: x from the peer, 11111111-1111-4111-8111-111111111111 here");
 	CHECK(refusal([](Hello &h) { h.from = 9; }) ==

@@ -11,6 +11,7 @@
 
 #include "base/address.h"
 #include "base/clock.h"
+#include "base/previous_release.h"
 #include "store/consensus/consensus.h"
 
 #include <array>
@@ -46,7 +47,7 @@ struct PolicyReport {
 	std::uint64_t enforced = 0; // the revision that its data plane enforces; 0: none
 	std::uint64_t known = 0;    // the revision in its store
 	std::string fault;          // why they differ; empty: they are equal, or have differed only briefly
-	std::string version = {};   // of the neuwerkd that enforces it; empty: an older release
+	std::string version = {};   // of the neuwerkd that enforces it
 
 	static constexpr std::size_t fault_limit_bytes = 512; // a longer `fault` is truncated
 };
@@ -60,7 +61,7 @@ struct TransportOptions {
 	Duration election_timeout =
 		std::chrono::seconds(2);    // a peer that is silent for this long is dialled again
 	std::uint32_t protocol_version = 1; // adjacent versions are compatible
-	std::uint32_t feature_level = 1;    // sent to the peers; may differ
+	std::uint32_t feature_level = previous_release_level; // sent to the peers; may differ
 	// Further synchronous or callback services on the cluster listener (certificates, forwarded joins).
 	// They authorise their own callers, and outlive the transport.
 	std::vector<std::shared_ptr<grpc::Service>> services;

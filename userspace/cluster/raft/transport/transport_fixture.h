@@ -81,7 +81,7 @@ struct Setup {
 	std::string role = "voter"; // in the certificate
 	const crypto::Issued *ca = nullptr;
 	std::string cluster = cluster_id;
-	std::uint32_t feature_level = 1;
+	std::uint32_t feature_level = previous_release_level;
 	std::uint32_t protocol_version = 1;
 	std::uint16_t port = 0;
 	Duration election_timeout = 30s;

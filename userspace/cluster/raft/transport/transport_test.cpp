@@ -367,15 +367,15 @@ TEST_CASE("certificates that cannot be used change nothing")
 
 TEST_CASE("two feature levels work in one cluster and know of each other")
 {
-	Node a{{.self = 1, .feature_level = 1}};
-	Node b{{.self = 2, .feature_level = 2}};
+	Node a{{.self = 1, .feature_level = 10}};
+	Node b{{.self = 2, .feature_level = 11}};
 	connect(a, 1, b, 2);
 	a.link().send(heartbeat(1, 2, 1));
 	b.link().send(heartbeat(2, 1, 2));
 	CHECK(b.eventually([&] { return b.received_from(1) == numbers(1, 1); }));
 	CHECK(a.eventually([&] { return a.received_from(2) == numbers(2, 2); }));
-	CHECK(a.status_of(2).feature_level == 2);
-	CHECK(b.status_of(1).feature_level == 1);
+	CHECK(a.status_of(2).feature_level == 11);
+	CHECK(b.status_of(1).feature_level == 10);
 }
 
 TEST_CASE("a member reports its enforced policy revision to its peers, and a long fault is truncated")

@@ -5,7 +5,6 @@
 #include "base/timestamps.h"
 #include "controller/modes/distribution/node_problems.h"
 #include "controller/modes/distribution/trust_records.h"
-#include "store/records/records.h"
 
 namespace neuwerk::daemon {
 
@@ -45,12 +44,6 @@ FleetMonitor::FleetMonitor(const ControlPlaneDependencies &deps, const FleetReco
 			   KnownNodes &known, distribution::Distributor &distributor)
     : deps_(deps), records_(records), known_(known), distributor_(distributor)
 {
-	watch_ = deps.store.watch(std::string(records::key::revoked_nodes), [this](const auto &changes) {
-		const std::scoped_lock lock(mutex_);
-		for (const state::Change &change : changes)
-			if (!change.value && readmitted_.size() < distribution::FleetTable::node_limit_count)
-				readmitted_.insert(change.key);
-	});
 	thread_.start(period, [this] { tick(); });
 }
 
@@ -71,25 +64,14 @@ void FleetMonitor::tick()
 	}
 }
 
-v1::TrustList FleetMonitor::without_readmitted(v1::TrustList list) const
-{
-	const std::scoped_lock lock(mutex_);
-	const auto is_readmitted = [&](const v1::TrustList::RevokedNode &node) {
-		return readmitted_.contains(text(records::key::revoked_nodes, node.node_id()));
-	};
-	auto &nodes = *list.mutable_revoked_nodes();
-	nodes.erase(std::remove_if(nodes.begin(), nodes.end(), is_readmitted), nodes.end());
-	return list;
-}
-
 Result<> FleetMonitor::save_reports()
 {
 	if (lost_trust_.empty())
 		lost_trust_ = distributor_.take_lost_trust();
 	for (; !lost_trust_.empty(); lost_trust_.pop_back()) {
 		const auto list = distribution::verify_trust_list(lost_trust_.back(), records_.public_key());
-		const auto restored = NW_TRY(
-			restore_revocations(deps_.store, without_readmitted(list.value_or(v1::TrustList()))));
+		const auto restored =
+			NW_TRY(restore_revocations(deps_.store, list.value_or(v1::TrustList())));
 		for (const std::string &id : restored)
 			log::warning(text("distribution: node ", id,
 					  " is revoked again: the store had lost its revocation, and a data "

@@ -35,7 +35,6 @@ public:
 private:
 	void tick();
 	[[nodiscard]] Result<> save_reports();
-	[[nodiscard]] v1::TrustList without_readmitted(v1::TrustList list) const;
 	[[nodiscard]] Result<> summarise();
 	[[nodiscard]] std::string restore_warning() const;
 
@@ -48,10 +47,7 @@ private:
 	Fault save_fault_, summary_fault_, restore_notice_;
 	mutable std::mutex mutex_;
 	FleetSummary summary_; // under mutex_
-	// A leader of an earlier release undoes a revocation without a record, so each member notes it.
-	std::set<std::string> readmitted_; // keys; under mutex_
-	std::shared_ptr<state::Store::Watch> watch_;
-	LoopThread thread_; // last: it uses the rest
+	LoopThread thread_;    // last: it uses the rest
 };
 
 } // namespace neuwerk::daemon

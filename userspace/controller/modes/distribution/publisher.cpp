@@ -186,7 +186,7 @@ Result<Publisher::SharedPayload> Publisher::payload_of(const Published &now, con
 	if (now.confirmation && record.revision > now.confirmation->previous_revision) {
 		manifest.set_confirm_by_ms(now.confirmation->deadline_ms);
 		manifest.set_confirmed_version(now.confirmation->previous_revision);
-		// A relay of an older release then takes the confirmation as a renewal.
+		// The confirmation then counts as a renewal, and not as the manifest that was made before.
 		manifest.set_valid_until_ms(valid_until_ms_ - 1);
 	}
 	for (const SharedPayload &made : {offer_.newest, offer_.stable})

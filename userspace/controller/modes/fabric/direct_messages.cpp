@@ -11,28 +11,6 @@
 
 namespace neuwerk::daemon {
 
-namespace {
-
-// An older release appends a request that it does not know to its answer. Parsed as a whole, that looks like
-// a new request.
-bool parse_direct(std::string_view bytes, DirectMessages::Message &message)
-{
-	const auto size = static_cast<int>(bytes.size());
-	if (!message.ParseFromArray(bytes.data(), size))
-		return false;
-	message.DiscardUnknownFields();
-	if (google::protobuf::UnknownFieldSet fields;
-	    !message.has_answer() && fields.ParseFromArray(bytes.data(), size))
-		for (int index = 0; index < fields.field_count(); index++)
-			if (const auto &field = fields.field(index);
-			    field.number() == DirectMessages::Message::kAnswerFieldNumber &&
-			    field.type() == google::protobuf::UnknownField::TYPE_LENGTH_DELIMITED)
-				return message.mutable_answer()->ParseFromString(field.length_delimited());
-	return true;
-}
-
-} // namespace
-
 class DirectMessages::Workers {
 public:
 	static constexpr std::size_t request_limit_count = 64, task_limit_count = 65'536;
@@ -113,8 +91,9 @@ void DirectMessages::post(std::function<void()> task)
 void DirectMessages::receive(Link &link, fabric::NodeId from, std::string_view bytes)
 {
 	Message message;
-	if (!parse_direct(bytes, message))
+	if (!message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
 		return;
+	message.DiscardUnknownFields(); // The response must not repeat a request of a later release.
 	if (message.has_answer())
 		return complete(link, from, message);
 	const Registration &found = handlers_.at(

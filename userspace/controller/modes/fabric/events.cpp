@@ -138,7 +138,7 @@ Result<EmittedEvent> FabricEvents::broadcast(EmittedEvent event, const std::stri
 		const crypto::SigningKey &signer = link->trust().own();
 		receive(name, fabric::sign_event(name, wire, {signer.public_key, signer.private_pkcs8},
 						 std::hash<std::string>()(crypto::random_uuid())));
-		event.warnings.push_back("members of an older release miss it: " + emitted.error().what);
+		event.warnings.push_back("it spreads more slowly than usual: " + emitted.error().what);
 	}
 	return event;
 }

@@ -176,8 +176,7 @@ bool RestrictionSync::fetch(const Link &link, Peer &peer)
 			messages_.request(link, {peer.member.node}, std::move(message), sync_timeout).front();
 		Message answer;
 		if (!response || response->status() != 200 || !answer.ParseFromString(response->body()))
-			return response &&
-			       response->status() == 400; // An older release has only its event logs.
+			return false;
 		if (peer.is_trusted && std::chrono::steady_clock::now() - sent <= sample_delay_limit)
 			clock_.add_sample(peer.member.node, answer.clock(),
 					  link.trust().is_accepted_by(peer.member));
@@ -205,10 +204,8 @@ bool RestrictionSync::deliver(const Link &link, const Restriction &restriction)
 	request.mutable_events()->Assign(sent.records.begin(), sent.records.end());
 	const auto responses = messages_.request(link, receivers, std::move(message), sync_timeout,
 						 DirectMessages::Until::first_success);
-	// An older release answers 400, and gets the event by broadcast.
-	const bool is_delivered = std::ranges::any_of(responses, [](const auto &response) {
-		return response && (response->status() == 200 || response->status() == 400);
-	});
+	const bool is_delivered = std::ranges::any_of(
+		responses, [](const auto &response) { return response && response->status() == 200; });
 	const std::lock_guard lock(mutex_);
 	if ((!is_delivered || links_.is_catching_up()) && !sent.records.empty())
 		undelivered_.push_back(std::move(sent));

@@ -56,13 +56,11 @@ std::optional<Seniority> Seniority::decode(const std::string &bytes)
 
 Meeting decide_meeting(const Seniority &own, leaderless::Id member, const std::optional<Seniority> &theirs)
 {
+	if (!theirs) // Only a release that is too old sends none. It could misread the records.
+		return Meeting::wait;
 	const auto is_known = [&](leaderless::Id id) { return own.members.contains(id); };
-	if (is_known(member) || (theirs && std::ranges::any_of(theirs->members, is_known)))
+	if (is_known(member) || std::ranges::any_of(theirs->members, is_known))
 		return Meeting::exchange;
-	// An older release cannot yield, so only a node that is plainly the new one does.
-	if (!theirs)
-		return own.is_competing && own.is_new && own.members.size() == 1 ? Meeting::yield_first
-										 : Meeting::exchange;
 	if (precedence_of(own) < precedence_of(*theirs))
 		return own.is_competing && theirs->has_policy ? Meeting::yield_first : Meeting::exchange;
 	if (own.has_policy && theirs->is_competing)

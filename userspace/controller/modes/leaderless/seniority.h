@@ -45,7 +45,6 @@ enum class Meeting : std::uint8_t {
 	wait,       // for the other node to yield
 };
 
-// Without `theirs`, only `member` is known of the other node.
 [[nodiscard]] Meeting decide_meeting(const Seniority &own, leaderless::Id member,
 				     const std::optional<Seniority> &theirs);
 

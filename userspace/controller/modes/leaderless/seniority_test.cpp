@@ -72,10 +72,7 @@ TEST_CASE("a returning member and a cluster without a policy exchange at once")
 	CHECK(meeting_of(other, running) == Meeting::exchange);
 }
 
-TEST_CASE("only a new node yields to an older release")
+TEST_CASE("no record is exchanged with a member that does not introduce itself")
 {
-	Seniority own = node_with_policy(1);
-	CHECK(decide_meeting(own, 2, Seniority::decode("")) == Meeting::yield_first);
-	own.is_new = false;
-	CHECK(decide_meeting(own, 2, std::nullopt) == Meeting::exchange);
+	CHECK(decide_meeting(node_with_policy(1), 2, Seniority::decode("")) == Meeting::wait);
 }
