@@ -5,6 +5,7 @@ import os
 import signal
 import socket
 import ssl
+import unittest
 
 from lab.appliance import eventually, main, rule
 from lab.dns_proxy import PROXY, framed, query, read_framed
@@ -14,7 +15,7 @@ from lab.service import FAR6, HTTP, HTTPS, INSIDE6, NAME, OTHER_NAME, RESET, TLS
 from lab.service_cases.grants import ExpiringGrants
 
 BY_NAME = rule("site", "allow", hosts=[NAME], dst_ports=[HTTP, HTTPS])
-PORT = 3128
+PORT, DIRECT_PORT = 3128, 8081
 BLOCKABLE = "198.51.100.77"  # FAR is the upstream resolver, which is never blocked.
 
 
@@ -78,6 +79,22 @@ class HostCheckBesideTlsRule(ExpiringGrants, ServiceTest):
     """The proxy checks the Host if the connection also reaches a TLS rule without selectors."""
     name = "proxy-host-tls"
     has_ca = False
+
+    @unittest.skipUnless(os.environ.get("NW_SOAK"), "a grant lasts at least a minute: scripts/test soak-proxy")
+    def test_only_a_name_with_a_connection_is_refreshed(self):
+        """The connections end before a sweep can see them open."""
+        names = ["direct.origin.test", "proxied.origin.test", "idle.origin.test"]
+        direct, proxied, _ = map(self.upstream.add, names)
+        self.serve(DIRECT_PORT)
+        self.enforce(*self.first_rules, rule("brief", "allow", hosts=names, dst_ports=[HTTP, DIRECT_PORT]))
+        for name, address, port in ((names[0], direct, DIRECT_PORT), (names[1], proxied, HTTP)):
+            self.resolve(name)
+            with self.dial(port, address) as connection:
+                self.assertEqual(request(connection, host=name)[0], 200)
+        self.resolve(names[2])
+        eventually(lambda: not self.appliance.ctl("dns", "grants", names[2]), "the unused grant expires", 100)
+        self.assertLessEqual({direct, proxied}, {each["address"] for each in self.appliance.ctl("dns", "grants")})
+        self.assertEqual([self.upstream.asked.count(("udp", name)) for name in names], [2, 2, 1])
 
     def setUp(self):
         super().setUp()

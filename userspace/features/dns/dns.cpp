@@ -66,9 +66,10 @@ Result<> Dns::start(Phase phase)
 void Dns::restore()
 {
 	const dataplane::SharedMemory memory = context_.enforcer.shared_memory();
-	grants_.emplace(names::Grants::Options{context_.clock, memory.grants, memory.hash_seed,
-					       config_.idle_s, config_.refresh_s, config_.sweep_period_s,
-					       std::bind_front(open_contacts, memory)});
+	grants_.emplace(names::Grants::Options{
+		context_.clock, memory.grants, memory.hash_seed, config_.idle_s, config_.refresh_s,
+		config_.sweep_period_s,
+		[memory](const names::RemoteFilter &is_wanted) { return open_contacts(memory, is_wanted); }});
 	zone_.restore(*grants_);
 	if (is_on())
 		prefetch_.emplace(context_, named_sets_, *grants_, server_);

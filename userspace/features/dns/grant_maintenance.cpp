@@ -7,6 +7,7 @@
 #include "controller/component/context.h"
 #include "controller/policy/enforcer.h"
 #include "base/netlink/netlink.h"
+#include "telemetry/events/traffic_events.h"
 
 #include <linux/inet_diag.h>
 #include <linux/sock_diag.h>
@@ -25,7 +26,7 @@ constexpr Duration exchange_period = 100ms, refresh_period = 500ms, eviction_war
 // While all members get the grants of answers directly, fewer batches spare them the signature checks.
 constexpr Duration relaxed_send_period = 1s;
 constexpr Duration log_period = 2s; // Each look at the upstreams wakes the DNS thread.
-constexpr std::size_t refreshes_per_period = 50;
+constexpr std::size_t refreshes_per_period = 50, proxied_limit_count = 65536;
 constexpr Duration restored_timeout = 60s; // The store may hold a newer policy that allows a restored grant.
 
 } // namespace
@@ -33,12 +34,13 @@ constexpr Duration restored_timeout = 60s; // The store may hold a newer policy 
 // A connection through neuwerk-proxy has no flow entry. It is a socket of this host whose local address is
 // the server's.
 std::vector<names::Contact> open_contacts(const dataplane::SharedMemory &memory,
-					  const names::RemoteFilter &is_wanted)
+					  const names::RemoteFilter &is_wanted,
+					  std::vector<names::Contact> *closed)
 {
 	constexpr std::uint32_t open_states =
 		1u << TCP_SYN_RECV | 1u << TCP_ESTABLISHED | 1u << TCP_CLOSE_WAIT;
 	std::vector<names::Contact> contacts;
-	names::add_contacts(memory.flow_lines(), is_wanted, contacts);
+	names::add_contacts(memory.flow_lines(), is_wanted, contacts, closed);
 	const auto add = [&](const netlink::Message &message) {
 		const auto found = message.body<inet_diag_msg>();
 		const std::size_t bytes = found.idiag_family == AF_INET ? sizeof(in_addr) : sizeof(in6_addr);
@@ -66,13 +68,19 @@ std::int64_t wall_lead_s(const Context &context)
 	return (std::chrono::milliseconds(context.now_ms()) - context.clock.now().time_since_epoch()) / 1s;
 }
 
-GrantMaintenance::GrantMaintenance(const Context &context, names::Grants &grants, GrantSharing &sharing,
+GrantMaintenance::GrantMaintenance(Context &context, names::Grants &grants, GrantSharing &sharing,
 				   ZoneGateways &zone, DnsServer &server)
     : context_(context), memory_(context.enforcer.shared_memory()), grants_(grants), sharing_(sharing),
       zone_(zone), server_(server),
       journal_({context.files, context.config.paths.run, context.config.paths.state,
 		names::boot_id_of(context.files), [&context] { return wall_lead_s(context); }})
 {
+	subscription_ = context.events.subscribe<telemetry::ProxiedContact>(
+		"dns refresh", [this](const auto &contact) {
+			const std::lock_guard lock(mutex_);
+			if (proxied_.size() < proxied_limit_count)
+				proxied_.insert({contact.server, contact.client});
+		});
 }
 
 void GrantMaintenance::restore()
@@ -80,6 +88,8 @@ void GrantMaintenance::restore()
 	std::vector<names::Grant> saved = journal_.load();
 	if (saved.empty())
 		return;
+	for (names::Grant &grant : saved) // The journal does not record uses.
+		grant.used_s = std::min(grant.answered_s, grants_.now_s());
 	const auto contacts = open_contacts(memory_);
 	const auto is_used = [&](const names::Grant &grant) {
 		return std::ranges::binary_search(contacts, grant.address, {}, &names::Contact::remote);
@@ -174,6 +184,19 @@ void GrantMaintenance::log_problems()
 	}
 }
 
+// A closed flow stays in the table for longer than a period, but a connection through the proxy does not.
+void GrantMaintenance::sweep()
+{
+	std::unique_lock lock(mutex_);
+	std::vector closed(proxied_.begin(), proxied_.end());
+	proxied_.clear();
+	lock.unlock();
+	const auto open = grants_.counts().by_group.empty() ? std::vector<names::Contact>()
+							    : open_contacts(memory_, {}, &closed);
+	names::sort_contacts(closed);
+	grants_.sweep(open, closed);
+}
+
 void GrantMaintenance::run(const std::stop_token &stop)
 {
 	const auto &config = context_.config.of<DnsConfig>();
@@ -204,8 +227,7 @@ void GrantMaintenance::run(const std::stop_token &stop)
 		if (context_.clock.now() < sweep_due && !is_last)
 			continue;
 		sweep_due = context_.clock.now() + sweep_period;
-		grants_.sweep(grants_.counts().by_group.empty() ? std::vector<names::Contact>()
-								: open_contacts(memory_));
+		sweep();
 		flush_updates();
 		note_saved(journal_.save(grants_, is_last));
 	}

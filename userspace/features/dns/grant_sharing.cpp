@@ -56,7 +56,7 @@ void GrantSharing::receive(names::Grants &grants, std::int64_t lead_s)
 	std::vector<names::Grant> received;
 	for (const std::string &batch : take_verified())
 		for (names::Grant &grant : names::decode_all(batch, -lead_s))
-			if (grant.until_s > now_s)
+			if (grant.until_s > now_s || !grant.target.empty()) // Deny rules see expired aliases.
 				received.push_back(std::move(grant));
 	if (!received.empty())
 		grants.adopt(std::move(received), policy_timeout);

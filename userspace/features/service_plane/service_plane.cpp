@@ -245,6 +245,11 @@ void ServicePlane::on_batch(v1::ProxyBatch &batch)
 		publish<telemetry::LiveTraffic>(dataplane::from_message(message));
 	for (const v1::Event &message : batch.watched())
 		publish<telemetry::WatchedConnection>(dataplane::from_message(message));
+	for (const v1::ProxyContact &contact : batch.contacts())
+		context_.events.publish([&] {
+			return telemetry::ProxiedContact{parse_address(contact.client()).value_or(Address()),
+							 parse_address(contact.server()).value_or(Address())};
+		});
 	for (const v1::ProxyHits &hits : batch.hits()) {
 		dataplane::TrafficEvent rule{
 			.generation = hits.generation(), .group = hits.group(), .rule = hits.rule()};

@@ -118,6 +118,9 @@ void Outbox::report(const Report &report)
 		!report.is_repeated && (sets_.is_watched(report.connection.packet.destination) ||
 					sets_.is_watched(report.connection.name));
 	const std::scoped_lock lock(mutex_);
+	if ((report.verdict.reason == Reason::none || report.verdict.is_audited()) &&
+	    contacts_.size() < contact_limit_count)
+		contacts_.emplace(report.connection.packet.source, report.connection.packet.destination);
 	if (report.verdict.reason == Reason::none) {
 		if (is_watched && batch_.watched_size() < event_limit_count)
 			describe(report, *batch_.add_watched());
@@ -189,6 +192,11 @@ v1::ProxyBatch Outbox::take(Duration wait)
 		hits.set_group(std::get<1>(rule));
 		hits.set_rule(std::get<2>(rule));
 		hits.set_count(count);
+	}
+	for (const auto &[client, server] : std::exchange(contacts_, {})) {
+		v1::ProxyContact &contact = *batch_.add_contacts();
+		contact.set_client(format_address(client));
+		contact.set_server(format_address(server));
 	}
 	for (auto each = queries_.upper_bound(std::exchange(sent_id_, last_id_)); each != queries_.end();
 	     ++each) {

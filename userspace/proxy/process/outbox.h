@@ -10,6 +10,7 @@
 #include <deque>
 #include <map>
 #include <mutex>
+#include <set>
 #include <tuple>
 
 namespace neuwerk::proxy {
@@ -21,7 +22,8 @@ public:
 	static constexpr int event_limit_count = 1024;
 	static constexpr std::size_t rule_limit_count = 4096;
 	static constexpr std::size_t query_limit_count = 1024;
-	static constexpr std::size_t text_limit_bytes = 256; // of a name, method or path in an event
+	static constexpr std::size_t contact_limit_count = 4096; // of one batch
+	static constexpr std::size_t text_limit_bytes = 256;     // of a name, method or path in an event
 	// The records of the access log that wait, and those of one batch. Further ones are counted as lost.
 	static constexpr std::size_t request_limit_count = 65536, request_batch_count = 512;
 	static constexpr Duration query_timeout = std::chrono::seconds(10);
@@ -63,7 +65,8 @@ private:
 	v1::ProxyBatch batch_, unsent_;
 	std::deque<v1::ProxyRequest> requests_;
 	std::map<Rule, std::uint64_t> hits_;
-	std::map<std::uint64_t, Query> queries_; // by id, which ascends with time
+	std::set<std::pair<Address, Address>> contacts_; // client and server
+	std::map<std::uint64_t, Query> queries_;         // by id, which ascends with time
 	std::uint64_t last_id_ = 0, sent_id_ = 0;
 	std::uint64_t lost_count_ = 0, reported_lost_count_ = 0;
 };

@@ -47,6 +47,8 @@ TEST_CASE_FIXTURE(Fixture, "allowed connections are counted by rule, and denials
 	REQUIRE(batch.hits_size() == 1);
 	CHECK(batch.hits(0).count() == 2);
 	CHECK(batch.hits(0).rule() == 2);
+	REQUIRE(batch.contacts_size() == 1);
+	CHECK(batch.contacts(0).server() == "192.0.2.1");
 	REQUIRE(batch.events_size() == 3);
 	CHECK(batch.events(0).verdict() == "denied_by_rule");
 	CHECK(batch.events(1).verdict() == "passed_to_proxy");

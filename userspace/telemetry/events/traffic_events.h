@@ -32,6 +32,11 @@ struct ProxiedConnections {
 	std::uint64_t count;
 };
 
+// The proxy has connected a client to a server. It reports each pair once in a batch.
+struct ProxiedContact {
+	Address client, server;
+};
+
 // A request or tunnel through the proxy has ended. The proxy reports these only if there is a subscriber.
 struct ProxiedRequest {
 	const v1::ProxyRequest &request;

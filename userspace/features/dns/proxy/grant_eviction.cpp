@@ -119,14 +119,14 @@ std::vector<Host *> GrantEviction::crowded_hosts() const
 void GrantEviction::trim(Host &host, const std::vector<Contact> &contacts, std::span<const Address> coming,
 			 std::int64_t now_s, EvictedGrants &evicted)
 {
-	std::vector<std::pair<std::int64_t, std::size_t>> unused; // the last use, and the index
+	std::vector<std::pair<std::int64_t, std::size_t>> unused; // the last use or answer, and the index
 	for (std::size_t at = 0; at < host.addresses().size(); at++) {
 		HostAddress &entry = host.addresses()[at];
 		entry.is_in_use = expiry_.is_used(host, entry.address, contacts);
 		if (entry.is_in_use)
 			entry.used_s = now_s;
 		else if (!std::ranges::binary_search(coming, entry.address))
-			unused.emplace_back(entry.used_s, at);
+			unused.emplace_back(std::max<std::int64_t>(entry.used_s, entry.answered_s), at);
 	}
 	const std::size_t needed_count = host.addresses().size() - unused.size() + coming.size();
 	const std::size_t space_count =

@@ -27,10 +27,10 @@ bool GrantExpiry::is_used(const Host &host, const Address &address,
 }
 
 // An address that is always in use would keep every name that it ever had: flows hold the latest ones only.
-void GrantExpiry::hold(const std::vector<Contact> &contacts, std::int64_t now_s)
+GrantExpiry::Entries GrantExpiry::find_used(const std::vector<Contact> &contacts)
 {
 	std::map<std::pair<Address, model::GroupNumber>, bool> uses; // by address and group
-	std::vector<std::pair<Host *, HostAddress *>> held;
+	Entries held, latest;
 	table_.for_each([&](Host &host) {
 		for (HostAddress &entry : host.addresses()) {
 			entry.is_in_use = false;
@@ -53,14 +53,26 @@ void GrantExpiry::hold(const std::vector<Contact> &contacts, std::int64_t now_s)
 	});
 	for (std::size_t at = 0, rank = 0; at < held.size(); at++) {
 		rank = at > 0 && kind_of(held[at]) == kind_of(held[at - 1]) ? rank + 1 : 0;
-		if (rank >= Grants::held_names_per_address)
-			continue;
-		HostAddress &entry = *held[at].second;
-		entry.is_in_use = true;
-		entry.used_s = now_s;
-		held[at].first->last_use = table_.use_count;
-		entry.until_s = std::max<Second>(entry.until_s, now_s + options_.idle_s);
-		table_.report(*held[at].first, entry, true);
+		if (rank < Grants::held_names_per_address)
+			latest.push_back(held[at]);
+	}
+	return latest;
+}
+
+void GrantExpiry::mark_used(const std::vector<Contact> &closed, std::int64_t now_s)
+{
+	for (const auto &[host, entry] : closed.empty() ? Entries() : find_used(closed))
+		entry->used_s = now_s;
+}
+
+void GrantExpiry::hold(const std::vector<Contact> &contacts, std::int64_t now_s)
+{
+	for (const auto &[host, entry] : find_used(contacts)) {
+		entry->is_in_use = true;
+		entry->used_s = now_s;
+		host->last_use = table_.use_count;
+		entry->until_s = std::max<Second>(entry->until_s, now_s + options_.idle_s);
+		table_.report(*host, *entry, true);
 	}
 }
 

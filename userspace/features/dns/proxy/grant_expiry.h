@@ -14,6 +14,8 @@ public:
 	}
 
 	void sweep(const std::vector<Contact> &contacts, std::int64_t now_s);
+	// Records a use, which lets a grant be refreshed. hold() must follow.
+	void mark_used(const std::vector<Contact> &closed, std::int64_t now_s);
 	// Marks and extends the grants that are in use.
 	void hold(const std::vector<Contact> &contacts, std::int64_t now_s);
 	[[nodiscard]] bool is_used(const Host &host, const Address &address,
@@ -21,6 +23,9 @@ public:
 	void expire(Host &host, std::size_t index);
 
 private:
+	using Entries = std::vector<std::pair<Host *, HostAddress *>>;
+	[[nodiscard]] Entries find_used(const std::vector<Contact> &contacts); // It clears every is_in_use.
+
 	const NameRules &rules_;
 	const Grants::Options &options_;
 	HostTable &table_;

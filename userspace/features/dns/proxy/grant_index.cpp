@@ -56,8 +56,7 @@ Result<bool> GrantIndex::record(Host &host, const Grants::Answered &answered, st
 				  answered.aliases.empty() ? asked : answered.aliases.back().target),
 			  .answered_s = now_s,
 			  .ttl_end_s = now_s + answered.ttl_s,
-			  .until_s = now_s + std::max(answered.ttl_s, Grants::ttl_floor_s) + options_.idle_s,
-			  .used_s = now_s};
+			  .until_s = now_s + std::max(answered.ttl_s, Grants::ttl_floor_s) + options_.idle_s};
 	eviction_.make_room(host, answered.addresses, now_s);
 	for (const Address &address : answered.addresses) {
 		entry.address = address;
@@ -89,7 +88,7 @@ void GrantIndex::take_undelivered(Host &host, const Grants::Answered &answered, 
 }
 
 // These times may come from another clock, so none may exceed what an answer could give.
-bool GrantIndex::adopt(const Grant &grant, std::int64_t now_s)
+bool GrantIndex::adopt(const Grant &grant, std::int64_t now_s, bool is_own)
 {
 	eviction_.evict_if_full(now_s);
 	const model::GroupNumber group = policy_->rules.group_named(grant.group);
@@ -105,10 +104,9 @@ bool GrantIndex::adopt(const Grant &grant, std::int64_t now_s)
 		eviction_.make_room(*host, {&grant.address, 1}, now_s);
 		(void)table_.merge(*host,
 				   {grant.address, grant.is_in_use, false, 0, answered_s,
-				    std::min(grant.ttl_end_s, now_s + ttl_limit_s), until_s,
-				    std::max(grant.used_s, answered_s)},
-				   false);
-	} else if (aliases_.add_target(*host, {grant.target, answered_s, until_s}, false)) {
+				    std::min(grant.ttl_end_s, now_s + ttl_limit_s), until_s, grant.used_s},
+				   is_own);
+	} else if (aliases_.add_target(*host, {grant.target, answered_s, until_s}, is_own)) {
 		table_.update_membership(*host);
 	}
 	table_.drop_if_empty(*host);

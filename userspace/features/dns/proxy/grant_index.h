@@ -13,9 +13,12 @@ public:
 		   Refresher &refresher);
 
 	[[nodiscard]] Result<> bind(const Grants::Answered &answered, std::int64_t now_s);
-	[[nodiscard]] bool adopt(const Grant &grant, std::int64_t now_s); // false: the policy refuses it
-	[[nodiscard]] EvictedGrants sweep(const std::vector<Contact> &contacts, std::int64_t now_s)
+	// Returns false if the policy refuses the grant. With `is_own`, it is shared with the zone.
+	[[nodiscard]] bool adopt(const Grant &grant, std::int64_t now_s, bool is_own = false);
+	[[nodiscard]] EvictedGrants sweep(const std::vector<Contact> &contacts,
+					  const std::vector<Contact> &closed, std::int64_t now_s)
 	{
+		expiry_.mark_used(closed, now_s);
 		expiry_.sweep(contacts, now_s);
 		return eviction_.sweep(contacts, now_s);
 	}

@@ -47,14 +47,17 @@ std::span<const Network> GrantPolicy::protected_for(std::string_view name) const
 
 // A flow counts while one of its directions is open.
 void add_contacts(std::span<const nw_flow_line> flows, const RemoteFilter &is_wanted,
-		  std::vector<Contact> &contacts)
+		  std::vector<Contact> &contacts, std::vector<Contact> *closed)
 {
-	for (const nw_flow_line &shared : flows)
-		if (nw_flow_line line; nw_read_sequenced(&shared, &line, NW_LINE_WORDS) == NW_READ_stable &&
-				       line.protocol != NW_LINE_PROTOCOL_DEAD &&
-				       !(line.seen & (NW_SEEN_FIN | NW_SEEN_RST)) &&
-				       (!is_wanted || is_wanted(model::from_abi(line.remote))))
-			contacts.push_back({model::from_abi(line.remote), model::from_abi(line.inside)});
+	for (const nw_flow_line &shared : flows) {
+		nw_flow_line line;
+		if (nw_read_sequenced(&shared, &line, NW_LINE_WORDS) != NW_READ_stable ||
+		    line.protocol == NW_LINE_PROTOCOL_DEAD)
+			continue;
+		std::vector<Contact> *list = line.seen & (NW_SEEN_FIN | NW_SEEN_RST) ? closed : &contacts;
+		if (list && (!is_wanted || is_wanted(model::from_abi(line.remote))))
+			list->push_back({model::from_abi(line.remote), model::from_abi(line.inside)});
+	}
 }
 
 void sort_contacts(std::vector<Contact> &contacts)
@@ -182,7 +185,7 @@ void Grants::adopt_waiting()
 	has_updates_ = has_updates_ || !index_->updates().empty();
 }
 
-void Grants::sweep(const std::vector<Contact> &contacts)
+void Grants::sweep(const std::vector<Contact> &contacts, const std::vector<Contact> &closed)
 {
 	const std::lock_guard handover_lock(handover_mutex_);
 	std::unique_lock lock(mutex_);
@@ -190,7 +193,7 @@ void Grants::sweep(const std::vector<Contact> &contacts)
 		return;
 	const std::size_t size = index_->table().size();
 	version_++;
-	const EvictedGrants evicted = index_->sweep(contacts, now_s());
+	const EvictedGrants evicted = index_->sweep(contacts, closed, now_s());
 	if (size >= index_->table().size() + heap_trim_count)
 		expect_free_memory();
 	lock.unlock();
@@ -230,8 +233,9 @@ void Grants::on_refreshed(const Question &question, std::span<const Address> add
 {
 	const std::lock_guard lock(mutex_);
 	version_++;
+	// The other gateways of the zone may have seen no use, but can get the next connection.
 	for (const Grant &grant : refresher_->on_answer(question, addresses, aliases, now_s()))
-		(void)index_->adopt(grant, now_s());
+		(void)index_->adopt(grant, now_s(), true);
 	has_updates_ = true;
 }
 

@@ -66,9 +66,9 @@ struct Contact { // of a flow
 	auto operator<=>(const Contact &) const = default;
 };
 using RemoteFilter = std::function<bool(const Address &)>; // empty: every address
-// Appends the contacts of the open flows. sort_contacts() must follow.
+// Appends the contacts of the open flows, and to `closed` those of the others. sort_contacts() must follow.
 void add_contacts(std::span<const nw_flow_line> flows, const RemoteFilter &is_wanted,
-		  std::vector<Contact> &contacts);
+		  std::vector<Contact> &contacts, std::vector<Contact> *closed = nullptr);
 void sort_contacts(std::vector<Contact> &contacts); // and removes duplicates
 
 class GrantIndex;
@@ -91,7 +91,7 @@ public:
 		std::span<__u64> table; // both banks; empty: this node has no data ports
 		std::uint64_t hash_seed = 0;
 		std::uint32_t idle_s = 420;  // that a grant outlives its TTL, and its last flow
-		std::uint32_t refresh_s = 0; // for which an unused grant is refreshed; 0: never
+		std::uint32_t refresh_s = 0; // for which a grant is refreshed after its last use; 0: never
 		std::uint32_t sweep_period_s = 30;
 		// Reads the connections that are open now, in ascending order. Any thread may call it.
 		std::function<std::vector<Contact>(const RemoteFilter &)> open_contacts =
@@ -131,7 +131,8 @@ public:
 	[[nodiscard]] Result<> bind(const Answered &answered);
 	// A grant that the policy refuses waits up to `timeout` for another policy.
 	void adopt(std::vector<Grant> grants, Duration timeout);
-	void sweep(const std::vector<Contact> &contacts);
+	// `closed` are the connections since the last sweep that have ended. Both lists are ascending.
+	void sweep(const std::vector<Contact> &contacts, const std::vector<Contact> &closed = {});
 
 	// The names that are an alias of `target` for this client.
 	[[nodiscard]] std::vector<std::string> origins_of(std::string_view target, const Address &client);

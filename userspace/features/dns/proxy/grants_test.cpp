@@ -146,6 +146,9 @@ TEST_CASE("a closed connection does not keep its address in use")
 	CHECK(count([](const Address &remote) { return remote == web; }) == 0);
 	lines[1].seen = NW_SEEN_FIN;
 	CHECK(count({}) == 0);
+	std::vector<Contact> open, closed;
+	add_contacts(lines, {}, open, &closed);
+	CHECK(closed.size() == 2);
 }
 
 TEST_CASE("a group that fills the table evicts its own oldest grants, and loses nothing to a new policy")
@@ -207,7 +210,7 @@ TEST_CASE("a name with one address takes less than 200 bytes, also after a resta
 	CHECK(heap_bytes() - before < 200 * name_count);
 }
 
-TEST_CASE("an unused grant is refreshed while its name has the address, and a denied packet restores it")
+TEST_CASE("only a used grant is refreshed, while its name has the address, and a denied packet restores it")
 {
 	World world;
 	std::size_t lookup_count = 0;
@@ -222,8 +225,15 @@ TEST_CASE("an unused grant is refreshed while its name has the address, and a de
 			}
 		}
 	};
+	world.resolve("unused.example", other_web, 5);
+	run(10min, other_web);
+	CHECK(lookup_count == 0);
+	CHECK_FALSE(world.is_granted(other_web));
 	world.resolve("ntp.example", web, 5);
+	world.grants.sweep({}, {{web, app}});
+	(void)world.grants.take_updates();
 	run(24h, web);
+	CHECK(std::ranges::all_of(world.grants.take_updates(), &Grant::is_own)); // The zone gets them.
 	CHECK(world.is_granted(web));
 	CHECK(lookup_count < 30);
 	run(2h, web);

@@ -28,8 +28,9 @@ struct HostAddress {
 	bool is_in_use : 1 = false;
 	bool is_delivered : 1 = false;     // to the zone, by this node, since the last update
 	std::uint32_t owner_hash : 30 = 0; // of the name at the end of the alias chain; 0: unknown
-	Second answered_s = 0, ttl_end_s = 0, until_s = 0, used_s = 0;
-	Second reported_s = 0; // until_s of the last update; 0: there was none
+	Second answered_s = 0, ttl_end_s = 0, until_s = 0;
+	Second used_s = INT64_MIN; // by a connection; an answer is no use
+	Second reported_s = 0;     // until_s of the last update; 0: there was none
 };
 [[nodiscard]] std::uint32_t owner_hash_of(std::string_view name);
 

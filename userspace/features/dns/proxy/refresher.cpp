@@ -16,7 +16,7 @@ bool is_same_grant(const Grant &a, const Grant &b)
 
 } // namespace
 
-// Half of the queue is reserved for grants that a client is known to use.
+// Half of the queue is reserved for grants that a client has used beyond their TTL.
 void Refresher::enqueue(Grant grant, bool is_urgent)
 {
 	if (pending_.size() >= (is_urgent ? pending_limit_count : pending_limit_count / 2))
@@ -35,7 +35,7 @@ void Refresher::enqueue(Grant grant, bool is_urgent)
 void Refresher::on_expiring(Grant grant, std::int64_t now_s)
 {
 	const bool has_outlived_ttl = grant.used_s > grant.ttl_end_s;
-	if (now_s - grant.used_s < refresh_s_)
+	if (grant.used_s > now_s - refresh_s_)
 		enqueue(std::move(grant), has_outlived_ttl);
 }
 
