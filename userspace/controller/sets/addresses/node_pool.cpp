@@ -33,7 +33,9 @@ Ref NodePool::add_membership(const nw_set_membership &membership)
 		return NW_SET_NONE;
 	if (const auto found = memberships_.find(key); found != memberships_.end())
 		return uncommitted_.emplace_back(found->second);
-	const Ref ref = add({.membership = membership}, 0);
+	nw_set_node node{}; // A designated initializer would leave the rest of the union uninitialised.
+	node.membership = membership;
+	const Ref ref = add(node, 0);
 	if (ref != NW_SET_NONE)
 		memberships_.emplace(key, ref);
 	return ref;
