@@ -40,6 +40,9 @@ endif()
 # The packages that several modules use. A module finds the others itself.
 find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
+# A wrapper in the PATH, such as that of pyenv, takes longer to start than many scripts take to run.
+execute_process(COMMAND ${Python3_EXECUTABLE} -c "import sys; print(sys.executable)"
+	OUTPUT_VARIABLE Python3_EXECUTABLE OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
 foreach(package CLI11 doctest OpenSSL PkgConfig Protobuf Threads)
 	find_package(${package} REQUIRED)
 endforeach()

@@ -9,7 +9,8 @@ function(nw_live_test name)
 	endif()
 	add_test(NAME ${name} COMMAND ${CMAKE_SOURCE_DIR}/tests/isolated ${live_COMMAND})
 	set_tests_properties(${name} PROPERTIES
-		LABELS "${live_LABELS}" SKIP_RETURN_CODE 77 ENVIRONMENT NW_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+		LABELS "${live_LABELS}" SKIP_RETURN_CODE 77
+		ENVIRONMENT "NW_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};PYTHONPYCACHEPREFIX=${CMAKE_BINARY_DIR}/pycache")
 endfunction()
 
 # nw_live_doctest(NAME SOURCES file… [LINK lib…]): a live test in C++.
@@ -25,6 +26,11 @@ function(nw_timing)
 	set_tests_properties(${ARGN} PROPERTIES RUN_SERIAL ON)
 endfunction()
 
+# nw_generic_mode(TEST…): the XDP mode does not matter to these tests, and generic mode halves the verifier's work.
+function(nw_generic_mode)
+	set_property(TEST ${ARGN} APPEND PROPERTY ENVIRONMENT NW_PORT_MODE=generic)
+endfunction()
+
 # nw_variants(TEST…): these tests repeat a feature of the first tier in a slower form, so the shards `variants` run them.
 function(nw_variants)
 	set_property(TEST ${ARGN} APPEND PROPERTY LABELS variant)
@@ -35,7 +41,7 @@ function(nw_variant_cases test)
 	list(JOIN ARGN " " patterns)
 	string(REGEX REPLACE "^[^_]+(.*)$" "${CMAKE_CURRENT_SOURCE_DIR}/test\\1.py" program ${test})
 	get_test_property(${test} LABELS labels)
-	nw_live_test(${test}_variants COMMAND ${Python3_EXECUTABLE} -B ${program} LABELS ${labels} variant)
+	nw_live_test(${test}_variants COMMAND ${Python3_EXECUTABLE} ${program} LABELS ${labels} variant)
 	set_property(TEST ${test}_variants APPEND PROPERTY ENVIRONMENT "NW_CASES=${patterns}")
 	set_property(TEST ${test} APPEND PROPERTY ENVIRONMENT "NW_OMITTED_CASES=${patterns}")
 endfunction()
@@ -51,6 +57,6 @@ function(nw_live_programs prefix)
 	foreach(program ${programs})
 		get_filename_component(name ${program} NAME_WE)
 		string(REPLACE "test_" "${prefix}_" name ${name})
-		nw_live_test(${name} COMMAND ${Python3_EXECUTABLE} -B ${program} ${ARGN})
+		nw_live_test(${name} COMMAND ${Python3_EXECUTABLE} ${program} ${ARGN})
 	endforeach()
 endfunction()

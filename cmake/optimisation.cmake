@@ -1,8 +1,8 @@
 # Decides how much each module is optimised; docs/internals/decisions/0019-what-is-compiled-how.md gives the reasons.
 option(NW_QUICK_BUILD "optimise only the code that handles packets, policies and proxied connections; needs clang" OFF)
 
-# These expressions match the folder of a module. A quick build also optimises the group `packets` of headers.cmake.
-set(nw_quick_build_O1 "^userspace/base(/http|/tls|/yaml)?$")
+# These expressions match the folder of a module.
+set(nw_quick_build_O1 "^userspace/(base(/http|/tls|/yaml)?$|policy|dataplane|proxy|controller/sets/addresses|features/dns/proxy)")
 set(nw_release_O3 "^userspace/(base/yaml|(policy|dataplane)(/.*)?|features/dns/.*)$")
 
 # -g1 is enough for file names and line numbers in a stack trace.
@@ -32,7 +32,7 @@ function(nw_optimise_by_folder target)
 	if(folder MATCHES "${nw_quick_build_O1}")
 		nw_optimised(${target})
 	else()
-		nw_precompiled_for_folder(${target} headers)
+		nw_precompiled(${target} nw_headers)
 	endif()
 	if(folder MATCHES "${nw_release_O3}")
 		target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O3>)

@@ -18,11 +18,9 @@ endfunction()
 # nw_follow_system_headers(header…): writes headers.digests, which changes with any system header that these include.
 # A package upgrade leaves old modification times, so ninja would keep a precompiled header that clang then refuses.
 function(nw_follow_system_headers)
-	list(TRANSFORM nw_include_folders PREPEND -I OUTPUT_VARIABLE flags)
 	nw_write_includes(${CMAKE_BINARY_DIR}/all_headers.hxx ${ARGN})
 	execute_process(
-		COMMAND ${CMAKE_CXX_COMPILER} -std=c++${CMAKE_CXX_STANDARD} -pthread -M -MG ${flags}
-			-I${CMAKE_SOURCE_DIR}/cli ${CMAKE_BINARY_DIR}/all_headers.hxx
+		COMMAND ${CMAKE_CXX_COMPILER} -std=c++${CMAKE_CXX_STANDARD} -pthread -M ${CMAKE_BINARY_DIR}/all_headers.hxx
 		OUTPUT_VARIABLE dependencies COMMAND_ERROR_IS_FATAL ANY)
 	string(REGEX MATCHALL " /usr/(include|lib|bin)/[^ \n]+" headers "${dependencies}")
 	list(SORT headers)
@@ -36,13 +34,11 @@ function(nw_follow_system_headers)
 endfunction()
 
 # nw_precompile(TARGET HEADERS header… [OPTIONS flag…]): adds a library that consists of a precompiled header.
-# Its bytes differ in every build, so ccache reads the .sum file beside it instead (CCACHE_PCH_EXTSUM). That file covers the
-# system headers. ccache finds our own headers in the dependency file of each object, where clang lists them and GCC does not.
+# Its bytes differ in every build, so ccache reads the .sum file beside it instead (CCACHE_PCH_EXTSUM).
 function(nw_precompile target)
 	cmake_parse_arguments(precompiled "" "" "HEADERS;OPTIONS" ${ARGN})
 	file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/headers.cpp CONTENT "// Has headers only.\n")
 	add_library(${target} STATIC EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/headers.cpp)
-	target_include_directories(${target} PRIVATE ${nw_include_folders})
 	target_compile_options(${target} PRIVATE ${precompiled_OPTIONS})
 	target_precompile_headers(${target} PRIVATE ${precompiled_HEADERS})
 	set_target_properties(${target} PROPERTIES NW_OPTIONS "${precompiled_OPTIONS}" CXX_COMPILER_LAUNCHER "")

@@ -1,8 +1,5 @@
 # Compiles the files of a module in batches (a unity build), because headers take most of a file's compile time.
 option(NW_UNITY "compile the files of a module in batches" OFF)
-# A wrapper in the PATH, such as that of pyenv, takes longer to start than the script takes to run.
-execute_process(COMMAND ${Python3_EXECUTABLE} -c "import sys; print(sys.executable)"
-	OUTPUT_VARIABLE nw_python OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
 
 # nw_unity_batches(LIST FOLDER): runs unity.py, unless FOLDER has its result for files with the same content.
 function(nw_unity_batches list folder)
@@ -18,7 +15,7 @@ function(nw_unity_batches list folder)
 	endif()
 	list(POP_FRONT batches stored_key)
 	if(NOT stored_key STREQUAL key)
-		execute_process(COMMAND ${nw_python} -BS ${script} ${folder} ${${list}}
+		execute_process(COMMAND ${Python3_EXECUTABLE} -BS ${script} ${folder} ${${list}}
 			OUTPUT_VARIABLE batches OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
 		string(REPLACE "\n" ";" batches "${batches}")
 		file(WRITE ${folder}/batches "${key};${batches}")

@@ -37,50 +37,15 @@ target_link_libraries(consensus_simulator PRIVATE nw_simulator)
 nw_test(simulator_test SOURCES simulator_test.cpp LINK nw_simulator)
 nw_test(directed_test SOURCES duties_test.cpp disk_rollback_test.cpp stories_test.cpp LINK nw_simulator)
 
-# This simulator adds the store and policy enforcement. It compiles only the daemon's policy code, because
-# the rest would bring gRPC into every fork of a seed and every link of a mutant.
-set(controller ${CMAKE_SOURCE_DIR}/userspace/controller)
-set(control ${controller}/policy)
+# This simulator adds the store and policy enforcement.
 add_library(nw_appliance_simulator STATIC
-	${control}/completed_document.cpp
-	${control}/effective_policy.cpp
-	${control}/current_document.cpp
-	${control}/failing_tests.cpp
-	${control}/fixable_warnings.cpp
-	${control}/generations.cpp
-	${control}/packable_policy.cpp
-	${control}/policy_activator.cpp
-	${control}/policy_cache_sync.cpp
-	${control}/policy_checks.cpp
-	${control}/policy_compiler.cpp
-	${control}/policy_controller.cpp
-	${control}/policy_file_cache.cpp
-	${control}/policy_records.cpp
-	${control}/prepared_policy.cpp
-	${control}/interpretation.cpp
-	${control}/revision_writer.cpp
-	${control}/rule_editor.cpp
-	${control}/rule_obstacles.cpp
-	${controller}/config/config_dataplane.cpp
-	${controller}/config/config_idle.cpp
-	${controller}/config/config_key.cpp
-	${controller}/config/config_nat.cpp
-	${controller}/config/config_host_services.cpp
-	${controller}/config/config_page.cpp
-	${controller}/config/config_reader.cpp
-	${controller}/config/config_toml.cpp
-	${controller}/config/config_types.cpp
-	${controller}/config/gateway_defaults.cpp
-	${controller}/host/address_conflicts.cpp
-	${controller}/host/data_port_state.cpp
-	${controller}/host/uplinks.cpp
 	appliance.cpp
 	appliances.cpp
 	policy_ledger.cpp
 	store_machine.cpp
 	strand.cpp)
 nw_precompiled(nw_appliance_simulator nw_headers)
-target_link_libraries(nw_appliance_simulator PUBLIC nw_netlink nw_simulator nw_name_rules nw_identity nw_state)
+target_link_libraries(nw_appliance_simulator PUBLIC nw_simulator nw_control nw_identity nw_state)
 add_executable(cluster_simulator cluster_simulator_main.cpp)
 target_link_libraries(cluster_simulator PRIVATE nw_appliance_simulator)
 nw_test(cluster_simulator_test SOURCES cluster_simulator_test.cpp LINK nw_appliance_simulator)

@@ -30,7 +30,7 @@ foreach(script ${scripts})
 	add_executable(mutant-${name} EXCLUDE_FROM_ALL ${mutated})
 	nw_optimised(mutant-${name})
 	target_compile_options(mutant-${name} PRIVATE -g0 -w)
-	target_link_options(mutant-${name} PRIVATE -s)
+	target_link_options(mutant-${name} PRIVATE -s -Wl,-z,muldefs) # A unity batch also has the correct file.
 	target_link_libraries(mutant-${name} PRIVATE ${subject})
 	set_target_properties(mutant-${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin/mutants)
 	add_dependencies(mutants mutant-${name})
