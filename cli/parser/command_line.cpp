@@ -63,7 +63,8 @@ CLI::App &app_of(Tree &tree, const std::string &words)
 	return *app;
 }
 
-void build(Tree &tree)
+// Adding every command would take longer than most requests do.
+void build(Tree &tree, const std::vector<std::string> &line)
 {
 	tree.apps[""] = &tree.root;
 	tree.root.allow_extras()->require_subcommand(0, 1);
@@ -71,6 +72,9 @@ void build(Tree &tree)
 	for (const Option &option : global_options())
 		add_option(tree, "", option);
 	for (const Command &command : all_commands()) {
+		const std::string_view words = command.words;
+		if (std::ranges::count(line, words.substr(0, words.find(' '))) == 0)
+			continue;
 		app_of(tree, command.words);
 		for (const Option &option : command.options)
 			add_option(tree, command.words, option);
@@ -255,9 +259,9 @@ std::vector<std::string> take_rest(std::vector<std::string> &line)
 Parsed parse_command_line(const std::vector<std::string> &arguments)
 {
 	Tree tree;
-	build(tree);
 	std::vector<std::string> line = rewritten(arguments);
 	std::vector<std::string> rest = take_rest(line);
+	build(tree, line);
 	std::vector<std::string> reversed(line.rbegin(), line.rend());
 	std::string answer;
 	try {
