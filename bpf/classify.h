@@ -69,7 +69,8 @@ NW_STEP __u32 nw_enter_families(struct nw_question *question, const struct nw_tu
 	if (!families)
 		return failed;
 	__u32 *value = question->value;
-	if (nw_is_ipv6_address(&tuple->source) && !nw_number_addresses(question, families, tuple))
+	if (nw_is_ipv6_address(&tuple->source) &&
+	    !(NW_ENV_HAS_IPV6 && nw_number_addresses(question, families, tuple)))
 		return failed;
 	if (!families->aliases)
 		return families->root;

@@ -8,6 +8,10 @@
 #include "path/parse.h"
 #include "path/question.h"
 
+#ifndef NW_ENV_HAS_IPV6
+#define NW_ENV_HAS_IPV6 true
+#endif
+
 // 1 where the address is less than the key, else 0: the borrow of a subtraction, without a branch.
 NW_STEP __u64 nw_is_below(__u64 high, __u64 low, const __u64 *key)
 {
@@ -19,6 +23,8 @@ NW_STEP __u64 nw_is_below(__u64 high, __u64 low, const __u64 *key)
 NW_ENV_GLOBAL __u32 nw_number_of(const struct nw_question *question, __u64 high, __u64 low, __u32 first_node,
 				 __u32 last)
 {
+	if (!NW_ENV_HAS_IPV6) // Linux 6.1 also verifies a function that nothing calls.
+		return 0;
 	__u32 index = 0;
 	for (int shift = NW_RANGE_BITS * (NW_RANGE_LEVELS - 1); shift >= 0; shift -= NW_RANGE_BITS) {
 		__u32 last_here = last >> shift;

@@ -116,6 +116,10 @@ NW_ENV const struct nw_config *nw_env_config(void)
 
 const volatile bool nw_has_ipv6 = true; // where this is false, the verifier never meets that path
 
+#define NW_ENV_HAS_IPV6 nw_has_ipv6
+
+const volatile __u64 nw_identity; // of the object and its maps; the loader compares it
+
 // None: IPv6 is not forwarded.
 NW_ENV const struct nw_ipv6_config *nw_env_ipv6(void)
 {

@@ -7,7 +7,7 @@
 
 #include "short_lookup.h"
 
-const volatile bool nw_has_short_path = true; // false only in the test that compares both paths
+const volatile bool nw_has_short_path = true; // false with dataplane.quick_start
 
 enum { NW_SHORT_DECLINED = -1 }; // The general pipeline must handle the packet.
 

@@ -47,7 +47,9 @@ Result<> open_tun(Fd &tun)
 	ifreq request{};
 	std::string_view("outside").copy(request.ifr_name, IFNAMSIZ - 1);
 	request.ifr_flags = IFF_TUN | IFF_NO_PI;
-	return call_result(tun ? ioctl(tun.get(), TUNSETIFF, &request) : -1, "open", path);
+	NW_TRY(call_result(tun ? ioctl(tun.get(), TUNSETIFF, &request) : -1, "open", path));
+	// The device then ends with its namespace. Removing it in close() would delay the exit by 30 ms.
+	return call_result(ioctl(tun.get(), TUNSETPERSIST, 1), "open", path);
 }
 
 // A kernel without IPv6 lacks some of the files.

@@ -107,7 +107,8 @@ Result<> Sandbox::write_config() const
 		"dns: {client_queries_per_second: 0, cache_mib: 0, upstreams: ", Json(resolvers).compact(),
 		", domains: ", domains_config(settings_.search_domains).compact(), "}\n",
 		"proxy: ", proxy_config(settings_, !certificates.empty()).compact(), '\n',
-		"dataplane:\n  snat: none\n  ipv6: ", kernel_has_ipv6() ? "true" : "false",
+		"dataplane:\n  quick_start: true\n  snat: none\n  ipv6: ",
+		kernel_has_ipv6() ? "true" : "false",
 		"\n  flow_lines: 16384\n  flow_lines_max: 1048576\n  policy_nodes: 16384\n  ports:\n",
 		"  - {interface: inside, side: inside, mode: generic}\n",
 		"  - {interface: outside, side: outside, mode: generic}\n");
@@ -165,8 +166,7 @@ Result<> Sandbox::create_ca()
 	Client client(*api_);
 	NW_TRY(client.send({.method = "POST", .path = route + "generate"}));
 	const auto ca = NW_TRY(client.get(route + "cert"));
-	auto variables = NW_TRY(write_trust_stores(world_, caller_, ca.response.body));
-	trust_variables_ = std::move(variables);
+	trust_variables_ = NW_TRY(write_trust_stores(world_, caller_, ca.response.body));
 	return {};
 }
 

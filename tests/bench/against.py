@@ -18,7 +18,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 TOPIC_OPTIONS = {"dataplane": ["--only", "neuwerk"], "dns": ["--no-peers"], "api": [], "flows": [], "rules": [], "edits": [], "connections": [],
-                 "tcp": [], "gateway": [], "peers": [], "latency": [], "proxy": ["--no-peers"], "cluster": ["--kills", "0", "--policies", "0"]}
+                 "run": [], "tcp": [], "gateway": [], "peers": [], "latency": [], "proxy": ["--no-peers"], "cluster": ["--kills", "0", "--policies", "0"]}
 PROXY_HOST = "nw_proxy_host"  # It contains the proxy, so it is no load generator.
 CONFIDENCE = 0.9
 

@@ -140,7 +140,7 @@ TEST_CASE("a generation must follow the one in force, and a policy that does not
 	CHECK(corridor.generation() == 1);
 }
 
-TEST_CASE("a second open finds maps, link and policy as they were, and exchanges the program")
+TEST_CASE("a second open finds maps, link and policy as they were, and loads only a program that differs")
 {
 	auto made = PrivateCorridor::make(small);
 	REQUIRE_MESSAGE(made, (made ? "" : made.error().what));
@@ -149,13 +149,30 @@ TEST_CASE("a second open finds maps, link and policy as they were, and exchanges
 					   .ports = {{.interface = "inside", .side = NW_SIDE_INSIDE},
 						     {.interface = "outside", .side = NW_SIDE_OUTSIDE}},
 					   .sizes = small};
+	const auto program_id = [&] {
+		bpf_prog_info info{};
+		__u32 bytes = sizeof(info);
+		REQUIRE(bpf_obj_get_info_by_fd(made->enforcing_program("inside").value().get(), &info,
+					       &bytes) == 0);
+		return info.id;
+	};
+	const __u32 first_id = program_id();
 
 	auto again = dataplane::Corridor::open(spec);
 	REQUIRE_MESSAGE(again, (again ? "" : again.error().what));
 	CHECK(again->generation() == 1);
+	CHECK(program_id() == first_id);
 	CHECK(again->explain({client, server, 6, 40000, 443})->verdict == NW_VERDICT_handed_to_poller);
 
+	std::filesystem::remove(made->pin("host_requests")); // The next open creates another map.
+	REQUIRE(dataplane::Corridor::open(spec));
+	const __u32 second_id = program_id();
+	CHECK(second_id != first_id);
 	auto other = spec;
+	other.forwards_ipv6 = true;
+	REQUIRE(dataplane::Corridor::open(other));
+	CHECK(program_id() != second_id);
+
 	other.sizes.flow_lines = 2048;
 	const auto refused = dataplane::Corridor::open(other);
 	REQUIRE_FALSE(refused);

@@ -20,6 +20,7 @@ using namespace std::chrono_literals;
 // `systemctl start` returns after this time, so that a boot never waits for a disk, a lease or a peer.
 constexpr auto ready_timeout = 10s;
 constexpr auto notify_period = 1s;
+constexpr auto attach_period = 2ms;
 // Load balancers see /ready fail for this long before the listeners close.
 constexpr auto drain_pause = 250ms;
 
@@ -60,7 +61,9 @@ Result<> Daemon::run()
 		shut_down();
 	else
 		(void)loop_.post([this] { notify_systemd(); });
+	(void)loop_.post([this] { attach_programs(); });
 	loop_.run();
+	NW_TRY(attached_);
 	log::info("stopped; forwarding continues under the last published policy");
 	return {};
 }
@@ -94,6 +97,16 @@ Result<> Daemon::open_records()
 	}
 	startup.pending.done("records");
 	return {};
+}
+
+// A kernel that refuses the programs ends the process, as it does when they load before the start.
+void Daemon::attach_programs()
+{
+	attached_ = context_.enforcer.attach_loaded_programs();
+	if (!attached_)
+		stop_now();
+	else if (!*attached_)
+		loop_.after(attach_period, [this] { attach_programs(); });
 }
 
 void Daemon::notify_systemd()

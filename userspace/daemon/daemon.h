@@ -31,6 +31,7 @@ public:
 private:
 	[[nodiscard]] Result<> start();
 	[[nodiscard]] Result<> open_records();
+	void attach_programs();
 	void notify_systemd();
 	void on_stop_signal();
 	void stop_now();
@@ -43,6 +44,7 @@ private:
 	Context context_;
 	CoreComponents core_;
 	bool has_started_ = false, is_draining_ = false;
+	Result<bool> attached_ = false;
 	std::jthread stopping_;
 };
 

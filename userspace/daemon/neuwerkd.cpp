@@ -128,7 +128,8 @@ Result<dataplane::Corridor> open_datapath(const Config &config)
 					  .ports = config.dataplane.ports,
 					  .sizes = config.dataplane.sizes,
 					  .forwards_ipv6 = config.dataplane.ipv6,
-					  .remember = remember});
+					  .remember = remember,
+					  .starts_quickly = config.dataplane.starts_quickly});
 }
 
 // Everything that a start changed, after the programs are gone; forwarding last. Whether there was anything.

@@ -78,6 +78,8 @@ struct CorridorSpec {
 	bool forwards_ipv6 = false;
 	// Receives the old value before a setting is changed.
 	std::function<void(const NicSetting &)> remember = [](const NicSetting &) {};
+	// The programs lack the short path. A first start in generic mode loads them in the background.
+	bool starts_quickly = false;
 };
 
 // What neuwerkd knows about the surroundings; the rest of nw_config follows from ports and sizes.
@@ -134,6 +136,11 @@ public:
 	// that somebody detached is back. Changes nothing where nothing differs.
 	[[nodiscard]] virtual PortsState reconcile_ports() = 0;
 	[[nodiscard]] virtual PortsState ports_state() const = 0; // the result of the last reconcile_ports()
+	// Returns false while the programs load in the background. See CorridorSpec::starts_quickly.
+	[[nodiscard]] virtual Result<bool> attach_loaded_programs()
+	{
+		return true;
+	}
 
 	[[nodiscard]] virtual Result<> configure(const Settings &settings) = 0;
 
@@ -196,6 +203,7 @@ public:
 
 	PortsState reconcile_ports() override;
 	PortsState ports_state() const override;
+	Result<bool> attach_loaded_programs() override;
 	Result<> configure(const Settings &settings) override;
 	Result<> prepare(const policy::CompiledPolicy &policy, std::uint32_t generation) override;
 	Result<> flip(std::uint32_t generation) override;

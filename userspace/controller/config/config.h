@@ -100,7 +100,7 @@ struct DataplaneConfig {
 	std::uint32_t misses_per_second = 100'000; // per CPU
 	std::uint32_t miss_burst = 1'024;
 	std::uint32_t events_per_second = 1'000; // per CPU
-	bool run_poller = true;
+	bool run_poller = true, starts_quickly = false;
 	std::string poller_binary; // empty: neuwerk-dataplane next to neuwerkd
 };
 

@@ -118,6 +118,7 @@ ConfigKeys size_keys(DataplaneConfig &out)
 		{"dataplane.miss_rate.per_second", setting::number(out.misses_per_second, 1, 10'000'000), "First packets of new flows that each CPU passes to the poller per second. Excess packets are dropped as `dropped_poller_busy`."},
 		{"dataplane.miss_rate.burst", setting::number(out.miss_burst, 1, 1'000'000), "Burst size of that rate limit."},
 		{"dataplane.events_per_second", setting::number(out.events_per_second, 1, 1'000'000), "Denied and audited packets that each CPU reports per second. Excess packets are only counted."},
+		{"dataplane.quick_start", setting::flag(out.starts_quickly), "For a short-lived appliance, such as that of `neuwerkctl run`. The kernel verifies a smaller program, which needs more instructions for each packet. In generic mode it does that while the rest starts."},
 		{"dataplane.run_poller", setting::flag(out.run_poller), "`neuwerkd` starts, restarts and adopts the poller. Set `false` if another supervisor runs it."},
 		{"dataplane.poller_binary", setting::string(out.poller_binary, "path"), "Path of `neuwerk-dataplane`.", {.otherwise = "next to neuwerkd"}},
 	};

@@ -5,6 +5,7 @@
 #include "dataplane/nic/attachments.h"
 #include "dataplane/nic/plan.h"
 #include "dataplane/maps/bpf_error.h"
+#include "dataplane/publish/bpf_info.h"
 #include "dataplane/publish/pinned_maps.h"
 
 #include <bpf/bpf.h>
@@ -24,18 +25,10 @@ namespace {
 
 constexpr std::string_view link_prefix = "link_", tc_prefix = "tc_";
 
-template <typename Info>
-Info info_of(const Fd &object)
-{
-	Info info{};
-	__u32 bytes = sizeof(info);
-	return object && bpf_obj_get_info_by_fd(object.get(), &info, &bytes) == 0 ? info : Info{};
-}
-
 // The ifindex is 0 if the pin or its interface is missing.
 bpf_link_info pinned_link(const std::string &path)
 {
-	return info_of<bpf_link_info>(Fd(bpf_obj_get(path.c_str())));
+	return info_of<bpf_link_info>(Fd(bpf_obj_get(path.c_str())).get());
 }
 
 Result<> pin(const Fd &object, const std::string &path)
@@ -50,7 +43,7 @@ Result<> pin(const Fd &object, const std::string &path)
 Result<> remove_link(const std::string &path)
 {
 	const Fd link(bpf_obj_get(path.c_str()));
-	if (info_of<bpf_link_info>(link).xdp.ifindex != 0 && bpf_link_detach(link.get()) != 0)
+	if (info_of<bpf_link_info>(link.get()).xdp.ifindex != 0 && bpf_link_detach(link.get()) != 0)
 		return fail(bpf_error_kind(errno), text("cannot detach ", path, ": ", bpf_error(errno)));
 	unlink(path.c_str());
 	return {};
@@ -61,7 +54,7 @@ Result<> remove_link(const std::string &path)
 Result<> remove_filter(const std::string &directory, const std::string &interface)
 {
 	const std::string path = pin_path(directory, tc_prefix, interface);
-	const std::uint32_t id = info_of<bpf_prog_info>(Fd(bpf_obj_get(path.c_str()))).id;
+	const std::uint32_t id = info_of<bpf_prog_info>(Fd(bpf_obj_get(path.c_str())).get()).id;
 	if (id == 0)
 		return {};
 	const std::unique_ptr<struct if_nameindex, void (*)(struct if_nameindex *)> all(if_nameindex(),
@@ -117,12 +110,22 @@ Result<> check_unoccupied(const std::string &directory, const Nic &nic)
 	return fail(ErrorKind::conflict, occupied_problem(nic.name, xdp.program_id));
 }
 
+Fd native_program(const std::string &directory, const std::string &interface)
+{
+	return Fd(bpf_prog_get_fd_by_id(pinned_link(pin_path(directory, link_prefix, interface)).prog_id));
+}
+
+Fd generic_program(const std::string &directory, const std::string &interface)
+{
+	return Fd(bpf_obj_get(pin_path(directory, tc_prefix, interface).c_str()));
+}
+
 Result<Attached> attach_native(const std::string &directory, const Nic &nic, const Fd &program)
 {
 	const std::string path = pin_path(directory, link_prefix, nic.name);
 	const Fd pinned(bpf_obj_get(path.c_str()));
-	if (const auto link = info_of<bpf_link_info>(pinned); link.xdp.ifindex == nic.index) {
-		if (link.prog_id == info_of<bpf_prog_info>(program).id)
+	if (const auto link = info_of<bpf_link_info>(pinned.get()); link.xdp.ifindex == nic.index) {
+		if (link.prog_id == info_of<bpf_prog_info>(program.get()).id)
 			return Attached::already;
 		// Earlier releases used the kernel's generic XDP hook, and a link cannot change its hook.
 		if (xdp_attachment(nic.index).is_native) {
@@ -146,7 +149,8 @@ Result<Attached> attach_native(const std::string &directory, const Nic &nic, con
 
 Result<Attached> attach_generic(const std::string &directory, const Nic &nic, const Fd &program)
 {
-	if (tc_program_id(nic.index) == info_of<bpf_prog_info>(program).id && is_tc_filter_first(nic.index))
+	if (tc_program_id(nic.index) == info_of<bpf_prog_info>(program.get()).id &&
+	    is_tc_filter_first(nic.index))
 		return Attached::already;
 	// The pin comes first, so that `uninstall` finds every filter.
 	NW_TRY(pin(program, pin_path(directory, tc_prefix, nic.name)));
@@ -157,7 +161,7 @@ Result<Attached> attach_generic(const std::string &directory, const Nic &nic, co
 
 Result<> replace_program(const std::string &directory, const Nic &nic, const Fd &from, const Fd &to)
 {
-	const std::uint32_t id = info_of<bpf_prog_info>(from).id;
+	const std::uint32_t id = info_of<bpf_prog_info>(from.get()).id;
 	if (xdp_attachment(nic.index).program_id == id)
 		return attach_native(directory, nic, to).map([](Attached) {});
 	if (tc_program_id(nic.index) == id)

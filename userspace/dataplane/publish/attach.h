@@ -25,6 +25,10 @@ enum class Attached : std::uint8_t {
 	over_default_program,
 };
 
+// Each returns the program that an earlier start has pinned, if there is one.
+[[nodiscard]] Fd native_program(const std::string &directory, const std::string &interface);
+[[nodiscard]] Fd generic_program(const std::string &directory, const std::string &interface);
+
 // Each replaces the program of an earlier start atomically.
 [[nodiscard]] Result<Attached> attach_native(const std::string &directory, const Nic &nic, const Fd &program);
 [[nodiscard]] Result<Attached> attach_generic(const std::string &directory, const Nic &nic,

@@ -178,6 +178,11 @@ PortsState Corridor::reconcile_ports()
 	return state_->ports_state = state_->ports->reconcile(state_->maps);
 }
 
+Result<bool> Corridor::attach_loaded_programs()
+{
+	return state_->ports->attach_loaded_programs(state_->maps);
+}
+
 PortsState Corridor::ports_state() const
 {
 	return state_->ports_state;

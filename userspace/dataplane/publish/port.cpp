@@ -207,6 +207,15 @@ tl::unexpected<Error> Port::refused(const Error &error, bool is_generic)
 	return fail(error.kind, text("interface ", port().interface, ": ", error.what));
 }
 
+Result<Attached> Port::attach(ProgramKind kind, PortPrograms &programs)
+{
+	NW_TRY(load(kind, programs));
+	const bool is_generic = kind == ProgramKind::generic;
+	auto attached = is_generic ? attach_generic(spec_.bpffs, *nic_, active_program())
+				   : attach_natively(kind == ProgramKind::multi_buffer);
+	return attached ? attached : refused(attached.error(), is_generic);
+}
+
 Result<bool> Port::apply(const PortPlan &plan, bool is_generic, PortPrograms &programs)
 {
 	nw_config &config = *programs.maps.config.as<nw_config>();
@@ -223,12 +232,8 @@ Result<bool> Port::apply(const PortPlan &plan, bool is_generic, PortPrograms &pr
 	const ProgramKind kind = is_generic ? ProgramKind::generic : native;
 	const bool was_serving = program_ && kind == kind_ && entry.ifindex == nic_->index;
 	NW_TRY(set_redirect_target(programs.maps, index_, port().interface, nic_->index));
-	NW_TRY(load(kind, programs));
-	const auto attached = is_generic ? attach_generic(spec_.bpffs, *nic_, active_program())
-					 : attach_natively(plan.is_multi_buffer);
-	if (!attached)
-		return refused(attached.error(), is_generic);
-	if (*attached != Attached::already && was_serving)
+	const Attached attached = programs.is_loading() ? Attached::already : NW_TRY(attach(kind, programs));
+	if (attached != Attached::already && was_serving)
 		log::warning(text("interface ", nic_->name,
 				  ": the program had been removed and is attached again",
 				  is_generic ? ", or another filter had displaced it" : ""));
@@ -239,7 +244,7 @@ Result<bool> Port::apply(const PortPlan &plan, bool is_generic, PortPrograms &pr
 	// This comes last, because the next poller binds its sockets by these two fields.
 	const std::uint8_t flags = flags_of(port(), *nic_, is_generic);
 	const bool is_new = (entry.ifindex != nic_->index && !nic_->is_layer3) || entry.flags != flags ||
-			    *attached == Attached::over_default_program;
+			    attached == Attached::over_default_program;
 	entry.flags = flags;
 	publish_ifindex(config, index_, nic_->index);
 	config.trunk_tag[index_] = plan.trunk_tag;

@@ -56,6 +56,7 @@ private:
 	void inspect_after_change();
 	[[nodiscard]] Result<> change_settings(const PortPlan &plan, bool is_generic);
 	[[nodiscard]] Result<> load(ProgramKind kind, PortPrograms &programs);
+	[[nodiscard]] Result<Attached> attach(ProgramKind kind, PortPrograms &programs);
 	[[nodiscard]] Result<Attached> attach_natively(bool is_multi_buffer);
 	[[nodiscard]] tl::unexpected<Error> refused(const Error &error, bool is_generic);
 	[[nodiscard]] const PortSpec &port() const

@@ -65,11 +65,24 @@ Result<> PortSet::open(const PinnedMaps &maps)
 {
 	for (Port &port : ports_)
 		port.recall_native_failure(maps);
+	programs_.emplace(PortPrograms{spec_, maps});
+	if (spec_.starts_quickly && plan().is_generic && maps.config.as<nw_config>()->port_count == 0)
+		programs_->load_generic_in_background();
 	NW_TRY(joined(apply(maps).errors));
 	nw_config &config = *maps.config.as<nw_config>();
 	std::ranges::fill(std::span(config.port).subspan(ports_.size()), nw_port{});
 	std::ranges::fill(std::span(config.trunk_tag).subspan(ports_.size()), 0);
 	return detach_all_except(spec_.bpffs, spec_.ports);
+}
+
+Result<bool> PortSet::attach_loaded_programs(const PinnedMaps &maps)
+{
+	const std::scoped_lock lock(mutex_);
+	if (programs_->is_loading())
+		return false;
+	if (spec_.starts_quickly)
+		NW_TRY(joined(apply(maps).errors));
+	return true;
 }
 
 PortsState PortSet::reconcile(const PinnedMaps &maps)
@@ -88,7 +101,7 @@ PortsState PortSet::reconcile(const PinnedMaps &maps)
 
 Result<> PortSet::start_capture(const PinnedMaps &maps, const CaptureMaps &capture)
 {
-	PortPrograms programs{spec_.bpffs, maps, &capture};
+	PortPrograms programs{spec_, maps, &capture};
 	std::unique_lock lock(mutex_);
 	for (std::uint32_t i = 0; i < ports_.size(); i++) {
 		const auto kind = ports_[i].kind();
@@ -118,7 +131,6 @@ void PortSet::stop_capture()
 PortSet::Round PortSet::apply(const PinnedMaps &maps)
 {
 	Round round;
-	PortPrograms &programs = programs_ ? *programs_ : programs_.emplace(PortPrograms{spec_.bpffs, maps});
 	std::vector<std::size_t> present;
 	for (std::size_t i = 0; i < ports_.size(); i++) {
 		maps.config.as<nw_config>()->port[i].side = static_cast<std::uint8_t>(spec_.ports[i].side);
@@ -132,7 +144,7 @@ PortSet::Round PortSet::apply(const PinnedMaps &maps)
 	const auto apply_to_all = [&](const Plan &wanted) {
 		round.errors.clear();
 		for (const std::size_t i : present) {
-			const auto is_new = ports_[i].apply(wanted.ports[i], wanted.is_generic, programs);
+			const auto is_new = ports_[i].apply(wanted.ports[i], wanted.is_generic, *programs_);
 			if (is_new)
 				round.state.is_new |= *is_new;
 			else

@@ -19,6 +19,7 @@ public:
 	[[nodiscard]] Result<> check();
 	// Serves every port that exists, and releases the interfaces that are no data ports any more.
 	[[nodiscard]] Result<> open(const PinnedMaps &maps);
+	[[nodiscard]] Result<bool> attach_loaded_programs(const PinnedMaps &maps);
 	[[nodiscard]] PortsState reconcile(const PinnedMaps &maps);
 
 	// These three are safe from every thread after open(). Call stop_capture() also after a failure.

@@ -2,8 +2,11 @@
 #include "dataplane/publish/program.h"
 
 #include "base/log.h"
+#include "base/text.h"
 #include "dataplane/maps/bpf_error.h"
 
+#include "dataplane/publish/attach.h"
+#include "dataplane/publish/bpf_info.h"
 #include "generic.skel.h"
 #include "neuwerk.skel.h"
 #include "tc_capture.skel.h"
@@ -111,52 +114,106 @@ Result<Fd> load(bpf_object *object, const bpf_program *program)
 	return fail(bpf_error_kind(errno), "the kernel refuses the XDP program: " + bpf_error(errno));
 }
 
-template <typename Skeleton>
-Result<Fd> load_generic_program(const PinnedMaps &maps, const CaptureMaps *capture)
+// Returns whether a loaded program has exactly these constants.
+bool has_constants(const Fd &program, std::span<const std::byte> constants)
 {
-	const Opened<Skeleton> object(Skeleton::open(), Skeleton::destroy);
-	return connect(object.get(), maps, 0, false, capture).and_then([&] {
-		return load(object->obj, object->progs.nw_generic);
+	constexpr std::size_t map_limit_count = 64; // MAX_USED_MAPS of Linux
+	std::array<__u32, map_limit_count> ids{};
+	bpf_prog_info info{.nr_map_ids = ids.size(), .map_ids = std::bit_cast<__u64>(ids.data())};
+	__u32 bytes = sizeof(info);
+	if (!program || bpf_obj_get_info_by_fd(program.get(), &info, &bytes) != 0)
+		return false;
+	return std::ranges::any_of(ids, [&](__u32 id) {
+		const Fd map(bpf_map_get_fd_by_id(id));
+		const auto shape = info_of<bpf_map_info>(map.get());
+		const __u32 key = 0;
+		std::vector<std::byte> value(constants.size());
+		return std::string_view(shape.name).ends_with(".rodata") &&
+		       shape.value_size == value.size() &&
+		       bpf_map_lookup_elem(map.get(), &key, value.data()) == 0 &&
+		       std::ranges::equal(value, constants);
 	});
 }
 
-// `path` is the pin of the port's XSKMAP.
+// Returns `attached` if it was loaded from the same object, with the same constants and shared maps.
 template <typename Skeleton>
-Result<Fd> load_native_program(const std::string &path, const PinnedMaps &maps, std::uint32_t index,
-			       ProgramKind kind, const CaptureMaps *capture)
+Result<Fd> load_unless_same(Skeleton &object, const bpf_program *program, Fd attached)
+{
+	std::size_t bytes = 0;
+	const auto *elf = static_cast<const char *>(Skeleton::elf_bytes(&bytes));
+	std::string identity = text(std::hash<std::string_view>()({elf, bytes}));
+	for (const bpf_map *map = nullptr; (map = bpf_object__next_map(object.obj, map));)
+		identity += text(' ', info_of<bpf_map_info>(bpf_map__fd(map)).id);
+	object.rodata->nw_identity = std::hash<std::string>()(identity);
+	const void *constants = bpf_map__initial_value(object.maps.rodata, &bytes);
+	if (has_constants(attached, {static_cast<const std::byte *>(constants), bytes}))
+		return attached;
+	return load(object.obj, program);
+}
+
+template <typename Skeleton>
+Result<Fd> load_generic_program(const PortPrograms &programs, Fd attached)
 {
 	const Opened<Skeleton> object(Skeleton::open(), Skeleton::destroy);
-	if (auto connected = connect(object.get(), maps, index, false, capture); !connected)
-		return tl::unexpected(connected.error());
+	NW_TRY(connect(object.get(), programs.maps, 0, false, programs.capture));
+	object->rodata->nw_has_short_path = !programs.spec.starts_quickly;
+	return load_unless_same(*object, object->progs.nw_generic, std::move(attached));
+}
+
+template <typename Skeleton>
+Result<Fd> load_native_program(const PortPrograms &programs, const std::string &interface,
+			       std::uint32_t index, ProgramKind kind)
+{
+	const Opened<Skeleton> object(Skeleton::open(), Skeleton::destroy);
+	NW_TRY(connect(object.get(), programs.maps, index, false, programs.capture));
+	object->rodata->nw_has_short_path = !programs.spec.starts_quickly;
 	object->rodata->nw_has_metadata = has_metadata();
 	object->rodata->nw_is_multi_buffer = kind == ProgramKind::multi_buffer;
 	if (kind == ProgramKind::multi_buffer) // It cannot share the devmap: see nw_send.
 		bpf_program__set_flags(object->progs.xsk_def_prog, BPF_F_XDP_HAS_FRAGS);
-	else if (bpf_map__reuse_fd(object->maps.tx_ports, maps.tx_ports.fd()) != 0)
+	else if (bpf_map__reuse_fd(object->maps.tx_ports, programs.maps.tx_ports.fd()) != 0)
 		return fail(ErrorKind::internal, "cannot reuse tx_ports: " + bpf_error(errno));
-	bpf_map *sockets = object->maps.xsks_map;
-	const Fd pinned(bpf_obj_get(path.c_str()));
-	if (pinned && bpf_map__reuse_fd(sockets, pinned.get()) != 0)
-		return fail(ErrorKind::internal, "cannot reuse " + path + ": " + bpf_error(errno));
-	auto program = load(object->obj, object->progs.xsk_def_prog);
-	if (program && !pinned && bpf_obj_pin(bpf_map__fd(sockets), path.c_str()) != 0)
+	const std::string path = pin_path(programs.spec.bpffs, "xsks_", interface);
+	bpf_map *definition = object->maps.xsks_map;
+	Fd sockets(bpf_obj_get(path.c_str()));
+	const bool is_pinned = static_cast<bool>(sockets);
+	if (!is_pinned)
+		sockets = Fd(bpf_map_create(BPF_MAP_TYPE_XSKMAP, bpf_map__name(definition), sizeof(__u32),
+					    sizeof(__u32), bpf_map__max_entries(definition), nullptr));
+	if (!sockets || bpf_map__reuse_fd(definition, sockets.get()) != 0)
+		return fail(bpf_error_kind(errno), "cannot open " + path + ": " + bpf_error(errno));
+	auto program = load_unless_same(*object, object->progs.xsk_def_prog,
+					native_program(programs.spec.bpffs, interface));
+	if (program && !is_pinned && bpf_obj_pin(sockets.get(), path.c_str()) != 0)
 		return fail(ErrorKind::unavailable, "cannot pin " + path + ": " + bpf_error(errno));
 	return program;
 }
 
 } // namespace
 
+void PortPrograms::load_generic_in_background()
+{
+	coming = std::async(std::launch::async,
+			    [this] { return load_generic_program<generic_bpf>(*this, Fd()); });
+}
+
+bool PortPrograms::is_loading() const
+{
+	return coming.valid() && coming.wait_for(std::chrono::seconds(0)) != std::future_status::ready;
+}
+
 Result<Fd> PortPrograms::load(const std::string &interface, std::uint32_t index, ProgramKind kind)
 {
-	if (kind == ProgramKind::generic) {
-		if (!generic)
-			generic = capture ? load_generic_program<tc_capture_bpf>(maps, capture)
-					  : load_generic_program<generic_bpf>(maps, capture);
-		return generic.map([](const Fd &program) { return Fd(dup(program.get())); });
-	}
-	const std::string path = pin_path(directory, "xsks_", interface);
-	return capture ? load_native_program<xdp_capture_bpf>(path, maps, index, kind, capture)
-		       : load_native_program<neuwerk_bpf>(path, maps, index, kind, capture);
+	if (kind != ProgramKind::generic)
+		return capture ? load_native_program<xdp_capture_bpf>(*this, interface, index, kind)
+			       : load_native_program<neuwerk_bpf>(*this, interface, index, kind);
+	if (coming.valid())
+		generic = coming.get();
+	else if (!generic)
+		generic = capture ? load_generic_program<tc_capture_bpf>(*this, Fd())
+				  : load_generic_program<generic_bpf>(*this,
+								      generic_program(spec.bpffs, interface));
+	return generic.map([](const Fd &program) { return Fd(dup(program.get())); });
 }
 
 Result<Fd> load_dry_program(const PinnedMaps &maps, std::uint32_t index)

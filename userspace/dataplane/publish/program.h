@@ -4,10 +4,12 @@
 #include "abi/handoff.h"
 #include "base/fd.h"
 #include "base/result.h"
+#include "dataplane/corridor.h"
 #include "dataplane/publish/pinned_maps.h"
 
 #include <cstddef>
 #include <cstdint>
+#include <future>
 #include <span>
 #include <string>
 
@@ -21,12 +23,16 @@ struct CaptureMaps {
 
 // Loads the programs of the data ports, on the shared maps.
 struct PortPrograms {
-	const std::string &directory;
+	const CorridorSpec &spec;
 	const PinnedMaps &maps;
 	const CaptureMaps *capture = nullptr;                // selects the variant of bpf/capture.h
 	Result<Fd> generic = fail(ErrorKind::not_found, ""); // All generic ports share it.
+	std::future<Result<Fd>> coming = {};                 // It becomes `generic`.
 
-	// A native port has its own XSKMAP, which is pinned as xsks_<interface> so that sockets survive.
+	void load_generic_in_background();
+	[[nodiscard]] bool is_loading() const;
+	// A native port has its own XSKMAP, which is pinned as xsks_<interface> so that sockets survive. The
+	// attached program is returned if it is the same, because verifying one takes most of a start.
 	[[nodiscard]] Result<Fd> load(const std::string &interface, std::uint32_t index, ProgramKind kind);
 };
 
