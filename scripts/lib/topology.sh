@@ -34,12 +34,14 @@ nw_namespace() {
 
 # nw_cable NAMESPACE INTERFACE MAC NAMESPACE INTERFACE MAC: a veth pair, up at both ends. `-`: any MAC.
 nw_cable() {
-	ip link add "$2" netns "$1" type veth peer name "$5" netns "$4"
+	local first=() second=()
+	[ "$3" = - ] || first=(address "$3")
+	[ "$6" = - ] || second=(address "$6")
+	ip link add "$2" netns "$1" "${first[@]}" type veth peer name "$5" netns "$4" "${second[@]}"
 	local end
-	for end in "$1 $2 $3" "$4 $5 $6"; do
+	for end in "$1 $2" "$4 $5"; do
 		# shellcheck disable=SC2086
 		set -- $end
-		[ "$3" = - ] || ip -n "$1" link set "$2" address "$3"
 		# A checksum left for the hardware to fill does not survive an XDP redirect, and a VLAN tag taken off by
 		# the hardware never reaches XDP.
 		# A VLAN tag that a sender leaves to the hardware crosses a veth beside the packet, unseen by XDP.
@@ -76,12 +78,16 @@ nw_enable_transmit() {
 
 nw_hosts_addresses() {
 	local prefix=$1
-	ip -n "$prefix-client" address add $nw_client_address/24 dev eth0
-	ip -n "$prefix-client" route add default via $nw_inside_address
-	ip -n "$prefix-internet" address add $nw_server_address/24 dev eth0
-	ip -n "$prefix-internet" address add $nw_far_address/32 dev lo
-	# Only for `snat: none`: a real internet has no route to the inside.
-	ip -n "$prefix-internet" route add 10.0.0.0/24 via $nw_outside_address
+	ip -n "$prefix-client" -batch - <<-END
+		address add $nw_client_address/24 dev eth0
+		route add default via $nw_inside_address
+	END
+	# The route is only for `snat: none`: a real internet has no route to the inside.
+	ip -n "$prefix-internet" -batch - <<-END
+		address add $nw_server_address/24 dev eth0
+		address add $nw_far_address/32 dev lo
+		route add 10.0.0.0/24 via $nw_outside_address
+	END
 }
 
 # nw_topology_up PREFIX two-arm|one-arm
@@ -97,11 +103,14 @@ nw_topology_up() {
 	two-arm)
 		nw_cable "$prefix-client" eth0 $nw_client_mac "$prefix-appliance" inside $nw_inside_mac
 		nw_cable "$prefix-appliance" outside $nw_outside_mac "$prefix-internet" eth0 $nw_server_mac
-		ip -n "$prefix-appliance" address add $nw_inside_address/24 dev inside
-		ip -n "$prefix-appliance" address add $nw_outside_address/24 dev outside
-		ip -n "$prefix-appliance" route add default via $nw_server_address
-		nw_enable_redirect "$prefix-client:eth0" "$prefix-internet:eth0" \
-			"$prefix-appliance:inside" "$prefix-appliance:outside"
+		ip -n "$prefix-appliance" -batch - <<-END
+			address add $nw_inside_address/24 dev inside
+			address add $nw_outside_address/24 dev outside
+			route add default via $nw_server_address
+		END
+		for host in client:eth0 internet:eth0 appliance:inside appliance:outside; do # See nw_enable_redirect.
+			nw_in "$prefix-${host%:*}" ethtool -K "${host#*:}" gro on >/dev/null
+		done
 		;;
 	one-arm)
 		nw_namespace "$prefix-switch"

@@ -5,8 +5,8 @@ import json
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from lab.appliance import ALLOW_ALL, BINARIES, eventually, main, measured, policy_of, rule
-from lab.cluster import PATIENCE_S, Cluster, ClusterTest, UnixConnection
+from lab.appliance import ALLOW_ALL, BINARIES, UnixConnection, eventually, main, measured, policy_of, rule
+from lab.cluster import PATIENCE_S, Cluster, ClusterTest
 
 ACCOUNTS = "/api/v1/service-accounts"
 WRITES, KILLS, POLICY_EVERY = 100, 4, 10

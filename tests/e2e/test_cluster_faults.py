@@ -5,8 +5,8 @@ import tarfile
 import threading
 import time
 
-from lab.appliance import ALLOW_ALL, eventually, main, measured
-from lab.cluster import Cluster, ClusterTest, UnixConnection, Writer
+from lab.appliance import ALLOW_ALL, UnixConnection, eventually, main, measured
+from lab.cluster import Cluster, ClusterTest, Writer
 
 WATCH_S = 5  # more than ten election timeouts
 WRITER_PAUSE_S = 0.01

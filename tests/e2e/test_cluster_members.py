@@ -4,7 +4,7 @@ import secrets
 import signal
 from pathlib import Path
 
-from lab.appliance import BINARIES, eventually, main, measured
+from lab.appliance import BINARIES, PORTS, eventually, main, measured
 from lab.cluster import Cluster, ClusterTest, Pings
 from lab.hosts import FAR
 
@@ -28,7 +28,7 @@ def damage_records_of(node):
 class Members(ClusterTest):
     @classmethod
     def make(cls):
-        return Cluster("mb")
+        return Cluster("mb", ports=PORTS["two-arm"])
 
     @classmethod
     def setUpClass(cls):

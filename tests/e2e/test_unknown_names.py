@@ -6,8 +6,7 @@ import subprocess
 import tomllib
 from pathlib import Path
 
-from lab.appliance import Appliance, LiveTest, eventually, main, policy_of, rule
-from lab.cluster import UnixConnection
+from lab.appliance import Appliance, LiveTest, UnixConnection, eventually, main, policy_of, rule
 
 ROOT = Path(__file__).resolve().parents[2]
 NAME, ID = "nosuch", "0b5f1c0e-7a55-4d0c-9b5e-3f6a2f1d9c11"

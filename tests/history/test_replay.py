@@ -2,8 +2,7 @@
 import contextlib
 import json
 
-from lab.appliance import LiveTest, eventually, main
-from lab.cluster import UnixConnection
+from lab.appliance import LiveTest, UnixConnection, eventually, main
 from lab.hosts import CLIENT
 from lab.office import POLICY, VISITS, office, passes
 

@@ -16,6 +16,7 @@ import os
 import re
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import time
@@ -40,6 +41,9 @@ PORTS = {
     "two-arm": [{"interface": "inside", "side": "inside", **MODE}, {"interface": "outside", "side": "outside", **MODE}],
     "one-arm": [{"interface": "data", "side": "both", **MODE}],
 }
+# neuwerkctl prints the bodies of these routes. Tests poll them, and starting it costs ten times as much as a request.
+POLLED = {("status",): "status", ("counters",): "counters", ("counters", "--all"): "counters", ("flow", "list"): "flows",
+          ("policy", "status"): "policy/status", ("cluster", "info"): "cluster/info", ("blocks",): "blocks"}
 
 _alive = set()
 atexit.register(lambda: [appliance.down() for appliance in list(_alive)])
@@ -87,6 +91,17 @@ def shell(script):
     if done.returncode:
         raise RuntimeError(f"{script}: {done.stderr or done.stdout}")
     return done.stdout
+
+
+class UnixConnection(http.client.HTTPConnection):
+    def __init__(self, path, timeout_s):
+        super().__init__("localhost", timeout=timeout_s)
+        self._path = str(path)
+
+    def connect(self):
+        self.sock = socket.socket(socket.AF_UNIX)
+        self.sock.settimeout(self.timeout)
+        self.sock.connect(self._path)
 
 
 class Process:
@@ -278,6 +293,23 @@ class Appliance:
         except AssertionError as timeout:
             raise AssertionError(f"{timeout}; now: {self.http(path)}") from None
 
+    def api(self, method, path, body=None, headers=None, timeout_s=40):
+        """(status, decoded body, headers) by the local socket; (0, None, {}) when nobody answers."""
+        connection = UnixConnection(self.socket, timeout_s)
+        try:
+            text = None if body is None else json.dumps(body)
+            connection.request(method, path, text, {"Content-Type": "application/json", **(headers or {})})
+            reply = connection.getresponse()
+            content = reply.read()
+            fields = {name: reply.getheader(name) for name, _ in reply.getheaders()}  # joins repeated headers
+            with contextlib.suppress(ValueError):
+                return reply.status, json.loads(content) if content else None, fields
+            return reply.status, content, fields
+        except OSError:
+            return 0, None, {}
+        finally:
+            connection.close()
+
     def ctl_words(self, *words):
         return [BINARIES / "neuwerkctl", "--socket", self.socket, *map(str, words)]
 
@@ -285,16 +317,27 @@ class Appliance:
         return subprocess.run(self.ctl_words(*words), capture_output=True, text=True, **more)
 
     def ctl(self, *words, **more):
+        if words in POLLED and not more and (answer := self.api("GET", f"/api/v1/{POLLED[words]}"))[0] == 200:
+            return answer[1]
         done = self.ctl_run("-o", "json", *words, **more)
         if done.returncode:
             raise AssertionError(f"neuwerkctl {' '.join(map(str, words))}: exit {done.returncode}: {done.stderr}")
         return json.loads(done.stdout)
 
     def apply(self, policy):
-        text = policy if isinstance(policy, str) else json.dumps(policy)
-        return self.ctl("policy", "apply", "-", input=text)["generation"]
+        """Returns the generation. neuwerkctl sends a text, reports a refusal, and reaches a guest."""
+        if not isinstance(policy, str):
+            status, _, headers = self.api("PUT", "/api/v1/policy?wait=all", policy, {"Prefer": "handling=strict"}, 120)
+            if status == 200:
+                return int(next(value for name, value in headers.items() if name.lower() == "x-neuwerk-generation"))
+            policy = json.dumps(policy)
+        return self.ctl("policy", "apply", "-", input=policy)["generation"]
 
     def explain(self, destination, protocol="tcp", port=None, source="10.0.0.2"):
+        if protocol in ("tcp", "udp") and port is not None:
+            question = {"source": source, "destination": destination, "protocol": protocol, "destination_port": int(port)}
+            if (answer := self.api("POST", "/api/v1/policy/explain", question))[0] == 200:
+                return answer[1]
         more = [] if port is None else ["--dport", port]
         return self.ctl("explain", "--from", source, "--to", destination, "--proto", protocol, *more)
 

@@ -8,19 +8,17 @@
 Node n has 192.168.100.10+n on the management network, a bridge in namespace nw-e2e-<name>-switch.
 """
 import contextlib
-import http.client
 import json
 import secrets
 import shutil
 import signal
-import socket
 import subprocess
 import threading
 import time
 import unittest
 from pathlib import Path
 
-from lab.appliance import BINARIES, Appliance, eventually, shell
+from lab.appliance import BINARIES, PORTS, Appliance, eventually, shell
 from lab.hosts import FAR, Host
 from lab.slow_link import SlowLink
 
@@ -28,22 +26,14 @@ NETWORK = "192.168.100"
 PATIENCE_S = 30
 
 
-class UnixConnection(http.client.HTTPConnection):
-    def __init__(self, path, timeout_s):
-        super().__init__("localhost", timeout=timeout_s)
-        self._path = str(path)
-
-    def connect(self):
-        self.sock = socket.socket(socket.AF_UNIX)
-        self.sock.settimeout(self.timeout)
-        self.sock.connect(self._path)
-
-
 class Node(Appliance):
-    """An appliance that is a member; its number is that of its address."""
+    """An appliance that is a member; its number is that of its address.
+
+    Its ports use generic mode unless `ports` says otherwise, because the kernel then verifies one program instead of two.
+    """
 
     def __init__(self, cluster, number, **dataplane):
-        super().__init__(f"{cluster}{number}", start=False, **dataplane)
+        super().__init__(f"{cluster}{number}", start=False, **{"ports": [port | {"mode": "generic"} for port in PORTS["two-arm"]], **dataplane})
         self.number = number
         self.address = f"{NETWORK}.{10 + number}"
         self.config["cluster"] = {"bind": f"{self.address}:9600"}
@@ -59,23 +49,6 @@ class Node(Appliance):
         file = state / "bootstrap-token"
         file.touch(0o600)
         file.write_text(json.dumps({"tokens": [{"kid": "k1", "token": f"hex:{token}"}]}))
-
-    def api(self, method, path, body=None, headers=None, timeout_s=40):
-        """(status, decoded body, headers) by the local socket; (0, None, {}) when nobody answers."""
-        connection = UnixConnection(self.socket, timeout_s)
-        try:
-            text = None if body is None else json.dumps(body)
-            connection.request(method, path, text, {"Content-Type": "application/json", **(headers or {})})
-            reply = connection.getresponse()
-            content = reply.read()
-            fields = {name: reply.getheader(name) for name, _ in reply.getheaders()}  # joins repeated headers
-            with contextlib.suppress(ValueError):
-                return reply.status, json.loads(content) if content else None, fields
-            return reply.status, content, fields
-        except OSError:
-            return 0, None, {}
-        finally:
-            connection.close()
 
     def info(self):
         status, body, _ = self.api("GET", "/api/v1/cluster/info")

@@ -68,7 +68,10 @@ class Host:
         return ["nsenter", f"--net=/run/netns/{self.namespace}", *map(str, words)]
 
     def run(self, *words, **more):
-        return subprocess.run(self.command(*words), capture_output=True, text=True, **more)
+        command = self.command(*words)
+        is_plain = command[:2] == Host.command(self)
+        with self.entered() if is_plain else contextlib.nullcontext():  # This spares the start of nsenter.
+            return subprocess.run(command[2:] if is_plain else command, capture_output=True, text=True, **more)
 
 
 def send_stray_segment(host, source, destination):

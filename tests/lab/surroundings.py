@@ -53,7 +53,8 @@ class Surroundings(Host):
         SCRATCH.mkdir(parents=True, exist_ok=True)
         self._library, self._file = SCRATCH / "surroundings.so", SCRATCH / f"{namespace}.surroundings"
         source = Path(__file__).with_name("surroundings.c")
-        subprocess.run(["gcc", "-O1", "-shared", "-fPIC", "-o", self._library, source, "-ldl"], check=True)
+        if not self._library.exists() or self._library.stat().st_mtime < source.stat().st_mtime:
+            subprocess.run(["gcc", "-O1", "-shared", "-fPIC", "-o", self._library, source, "-ldl"], check=True)
         self._file.write_bytes(bytes(16))
 
     def command(self, *words):

@@ -1,4 +1,5 @@
 # Live tests of single sign-on and login links.
 if(NOT NW_FUZZ)
 	nw_live_programs(login)
+	nw_generic_mode(login_glewlwyd login_links login_sso)
 endif()

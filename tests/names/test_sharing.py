@@ -3,7 +3,7 @@ import contextlib
 import time
 
 from lab import dns_proxy
-from lab.appliance import eventually, main, measured
+from lab.appliance import PORTS, eventually, main, measured
 from lab.cluster import NETWORK, Cluster, ClusterTest, Node
 from lab.dns_proxy import Upstream, by_name, document, exchange, group, query, reaches
 from lab.fabric_daemons import Json, LanTest, await_whole, fabric, seeded
@@ -23,7 +23,7 @@ class Appliances(ClusterTest):
         def prepare(node: Node) -> None:
             node.config |= {"clusters": [fabric(f"{NETWORK}.{10 + number}" for number in (1, 2, 3))], "dns": {"upstreams": [FAR]},
                             "server": {"name": f"fw{node.number}", "zone": "east" if node.number < 3 else "west"}}
-        return Cluster("grants", 3, prepare)
+        return Cluster("grants", 3, prepare, ports=PORTS["two-arm"])
 
     def test_a_client_that_fails_over_needs_no_new_lookup_and_a_removed_rule_ends_everywhere(self) -> None:
         a, b, far = self.nodes

@@ -6,7 +6,7 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
-from lab.appliance import BINARIES, eventually, main, measured, rule
+from lab.appliance import BINARIES, PORTS, eventually, main, measured, rule
 from lab.cluster import Cluster, ClusterTest, Node, Writer
 from lab.dns_proxy import WEB, A, Upstream, by_name, document, exchange, fresh_address, group, open_world, query, reaches
 from lab.hosts import FAR, TcpServer, UdpServer, answer_lines, ask, ask_udp
@@ -24,7 +24,7 @@ def previous_programs():
 class Upgrade(ClusterTest):
     @classmethod
     def make(cls) -> Cluster:
-        return Cluster("upgrade", prepare=lambda node: node.config.update(dns={"upstreams": [FAR]}))
+        return Cluster("upgrade", ports=PORTS["two-arm"], prepare=lambda node: node.config.update(dns={"upstreams": [FAR]}))
 
     @classmethod
     def setUpClass(cls) -> None:

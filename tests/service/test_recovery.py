@@ -19,7 +19,7 @@ BY_SNI = tls_rule("named", sni=[NAME])
 
 def hello_with(words):
     """A ClientHello for NAME that offers `words` as its application protocol."""
-    context, output = ssl.create_default_context(), ssl.MemoryBIO()
+    context, output = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), ssl.MemoryBIO()
     context.set_alpn_protocols([words.decode()])
     with contextlib.suppress(ssl.SSLWantReadError):
         context.wrap_bio(ssl.MemoryBIO(), output, server_hostname=NAME).do_handshake()

@@ -2,7 +2,7 @@
 import contextlib
 import json
 
-from lab.cluster import UnixConnection
+from lab.appliance import UnixConnection
 
 AUDITED = """# Build machines
 default_policy: deny

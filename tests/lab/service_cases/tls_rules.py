@@ -39,7 +39,7 @@ def anchored(certificate):
 def hello_for(name):
     output = ssl.MemoryBIO()
     with contextlib.suppress(ssl.SSLWantReadError):
-        ssl.create_default_context().wrap_bio(ssl.MemoryBIO(), output, server_hostname=name).do_handshake()
+        ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).wrap_bio(ssl.MemoryBIO(), output, server_hostname=name).do_handshake()
     return output.read()
 
 
