@@ -2,6 +2,7 @@
 import contextlib
 import json
 import os
+import re
 import signal
 import socket
 import ssl
@@ -114,6 +115,7 @@ class Generic(RoutingTest):
         self.assertEqual((ask(idle, "c")[0], request(idle_proxied)[0]), (APPLIANCE, 200))
 
     def test_its_rules_move_ahead_of_other_rules_and_back(self):
+        eventually(lambda: not re.search(r"(?m)^998:|lookup 20\d ", "\n".join(self.own_rules())), "no copy of an earlier case is left")
         usual = self.own_rules()
         for words in WG_QUICK:
             self.add("rule add " + words)
