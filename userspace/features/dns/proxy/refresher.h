@@ -1,8 +1,7 @@
 // Keeps addresses open for clients that resolve a name once and never again.
 //
 // 1. Before a grant that a connection has used expires, its name is resolved again. The grant is extended if
-// the answer still
-//    has the address. This goes on for `refresh_s` after the last use, at growing intervals.
+//    the answer still has the address. This goes on for `refresh_s` after the last use, at growing intervals.
 // 2. Expired and evicted grants are remembered. A denied packet to such an address starts the same lookup,
 //    so the client's next attempt passes.
 #pragma once
