@@ -52,7 +52,7 @@ class Cases:
         eventually(lambda: "drain_idle_secs is 5 here, but 6 on gate3" in str(self.site.nodes[0].check("member_settings")), "the difference is named")
         seen = {visit(self.site, address) for address in cached}
         self.assertEqual(seen, {each.public for each in self.site.nodes}, "the new node knows the earlier answers")
-        self.assertEqual(list(held.use()), ["alive"])
+        self.assertEqual(list(results := held.use()), ["alive"], results)
 
     def drain(self, node, held: OpenConnections) -> None:
         node.ctl("drain")

@@ -37,6 +37,7 @@ CLIENT6, CLIENTS6, ROUTER6, UPLINK6, FAR6 = "2001:db8:1::10", "2001:db8:1::/64",
 RESOLVER = "10.0.53.53"  # Every node has this address, and the router's default route leads to it.
 ECHO, FABRIC_PORT, TIMEOUT_S = 7, 9450, 60
 CONTROL_PLANE_NUMBER = 90
+RESILIENT_PROTOCOL = "78"  # marks the route of neuwerk-resilient-ecmp
 _names = itertools.count(1)
 
 
@@ -305,15 +306,17 @@ class ActiveGateways(contextlib.ExitStack):
         for node in running:
             eventually(lambda node=node: node.ctl("policy", "status")["enforced_revision"] >= revision, "the policy is enforced", TIMEOUT_S)
 
-    def next_hops(self) -> set[str]:
-        """Returns the gateways of the default route that the router uses."""
-        routes = json.loads(self.router.run("ip", "-4", "-j", "route", "show", "default", check=True).stdout)
+    def next_hops(self, *selector: str) -> set[str]:
+        """Returns the gateways of the default route that the router uses, or of the one that `selector` matches."""
+        routes = json.loads(self.router.run("ip", "-4", "-j", "route", "show", "default", *selector, check=True).stdout)
         return {hop["gateway"] for route in routes[:1] for hop in route.get("nexthops", [route]) if "gateway" in hop}
 
     def await_routes(self, nodes: Iterable[Gateway], timeout_s: float = TIMEOUT_S) -> None:
+        """Also waits for the resilient group. BIRD's own route comes first, and its connections move when the group replaces it."""
         wanted = {node.address for node in nodes}
+        selector = ("proto", RESILIENT_PROTOCOL) if wanted and self.resilient.is_running() else ()
         try:
-            eventually(lambda: self.next_hops() == wanted, f"the router uses {sorted(wanted)}", timeout_s)
+            eventually(lambda: self.next_hops(*selector) == wanted, f"the router uses {sorted(wanted)}", timeout_s)
         except AssertionError as failure:
             failure.add_note(f"it uses {sorted(self.next_hops())}\n{self.logs()}")
             raise
