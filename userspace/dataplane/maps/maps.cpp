@@ -13,6 +13,7 @@
 #include "abi/verdict.h"
 #include "base/text.h"
 #include "dataplane/maps/bpf_error.h"
+#include "dataplane/maps/bpf_info.h"
 
 #include <bpf/bpf.h>
 #include <sys/mman.h>
@@ -44,10 +45,8 @@ Result<Map> Map::adopt(Fd fd, const std::string &name, std::size_t value_bytes, 
 {
 	Map map;
 	if (value_bytes != 0) {
-		bpf_map_info info{};
-		__u32 info_bytes = sizeof(info);
-		if (bpf_obj_get_info_by_fd(fd.get(), &info, &info_bytes) != 0 ||
-		    info.value_size != value_bytes)
+		const auto info = info_of<bpf_map_info>(fd.get());
+		if (info.value_size != value_bytes)
 			return fail(ErrorKind::corrupt,
 				    text(name, ": elements of ", info.value_size, " bytes, expected ",
 					 value_bytes, ": neuwerkd is another version"));
@@ -78,10 +77,7 @@ Result<Map> Map::open(const std::string &path, std::size_t value_bytes, Access a
 
 Result<Map> Map::open_extended(const std::string &path, std::size_t value_bytes, Access access)
 {
-	bpf_map_info info{};
-	__u32 info_bytes = sizeof(info);
-	if (const Fd fd(bpf_obj_get(path.c_str()));
-	    fd && bpf_obj_get_info_by_fd(fd.get(), &info, &info_bytes) == 0)
+	if (const auto info = info_of<bpf_map_info>(Fd(bpf_obj_get(path.c_str())).get()); info.id != 0)
 		value_bytes = std::min<std::size_t>(value_bytes, info.value_size);
 	return open(path, value_bytes, access);
 }

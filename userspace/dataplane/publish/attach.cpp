@@ -2,10 +2,10 @@
 #include "dataplane/publish/attach.h"
 
 #include "base/text.h"
+#include "dataplane/maps/bpf_error.h"
+#include "dataplane/maps/bpf_info.h"
 #include "dataplane/nic/attachments.h"
 #include "dataplane/nic/plan.h"
-#include "dataplane/maps/bpf_error.h"
-#include "dataplane/publish/bpf_info.h"
 #include "dataplane/publish/pinned_maps.h"
 
 #include <bpf/bpf.h>

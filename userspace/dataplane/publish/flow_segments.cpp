@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "dataplane/maps/bpf_error.h"
+#include "dataplane/maps/bpf_info.h"
 #include "path/line.h"
 
 #include <bpf/bpf.h>
@@ -61,10 +62,8 @@ Result<> FlowSegments::add(int segment)
 {
 	const std::uint32_t number = lines_.next_segment();
 	std::uint32_t entered = 0;
-	bpf_map_info info{};
-	__u32 bytes = sizeof info;
 	const bool is_entered = bpf_map_lookup_elem(maps_.flow_segments.fd(), &number, &entered) == 0 &&
-				bpf_obj_get_info_by_fd(segment, &info, &bytes) == 0 && info.id == entered;
+				info_of<bpf_map_info>(segment).id == entered;
 	if ((is_entered || bpf_map_update_elem(maps_.flow_segments.fd(), &number, &segment, BPF_ANY) == 0) &&
 	    lines_.append(segment))
 		return {};

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "dataplane/maps/bpf_error.h"
+#include "dataplane/maps/bpf_info.h"
 #include "dataplane/publish/map_conversion.h"
 
 #include "neuwerk.skel.h"
@@ -52,9 +53,8 @@ std::uint32_t denial_set_count()
 // A devmap's flags gain BPF_F_RDONLY_PROG in the kernel, so flags are not compared.
 Result<> check_shape(int fd, const bpf_map *definition, const std::string &path)
 {
-	bpf_map_info info{};
-	__u32 bytes = sizeof(info);
-	if (bpf_obj_get_info_by_fd(fd, &info, &bytes) != 0)
+	const auto info = info_of<bpf_map_info>(fd);
+	if (info.id == 0)
 		return fail(ErrorKind::internal, "cannot inspect " + path + ": " + bpf_error(errno));
 	if (info.type == bpf_map__type(definition) && info.key_size == bpf_map__key_size(definition) &&
 	    info.value_size == bpf_map__value_size(definition) &&
@@ -74,10 +74,8 @@ Result<> check_shape(int fd, const bpf_map *definition, const std::string &path)
 Result<> grow_pinned(const std::string &path, const bpf_map *definition)
 {
 	const Fd old(bpf_obj_get(path.c_str()));
-	bpf_map_info info{};
-	__u32 bytes = sizeof(info);
-	if (!old || bpf_obj_get_info_by_fd(old.get(), &info, &bytes) != 0 ||
-	    info.type != bpf_map__type(definition) || info.value_size != bpf_map__value_size(definition) ||
+	const auto info = info_of<bpf_map_info>(old.get());
+	if (info.type != bpf_map__type(definition) || info.value_size != bpf_map__value_size(definition) ||
 	    info.max_entries >= bpf_map__max_entries(definition))
 		return {}; // the check of its shape says what is wrong
 	LIBBPF_OPTS(bpf_map_create_opts, options, .map_flags = bpf_map__map_flags(definition));
@@ -120,9 +118,8 @@ Result<bool> reuse_pinned(const std::string &directory, bpf_map *definition)
 std::uint32_t pinned_version(const std::string &directory)
 {
 	const Fd config(bpf_obj_get((directory + "/config").c_str()));
-	bpf_map_info info{};
-	__u32 bytes = sizeof(info);
-	if (!config || bpf_obj_get_info_by_fd(config.get(), &info, &bytes) != 0)
+	const auto info = info_of<bpf_map_info>(config.get());
+	if (info.id == 0)
 		return 0;
 	const std::uint32_t key = 0;
 	std::vector<std::byte> value(std::max<std::size_t>(info.value_size, sizeof(std::uint32_t)));

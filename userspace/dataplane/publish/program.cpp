@@ -4,9 +4,9 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "dataplane/maps/bpf_error.h"
-
+#include "dataplane/maps/bpf_info.h"
 #include "dataplane/publish/attach.h"
-#include "dataplane/publish/bpf_info.h"
+
 #include "generic.skel.h"
 #include "neuwerk.skel.h"
 #include "tc_capture.skel.h"

@@ -4,6 +4,7 @@
 #include "base/files.h"
 #include "base/text.h"
 #include "dataplane/maps/bpf_error.h"
+#include "dataplane/maps/bpf_info.h"
 
 #include "geneve.skel.h"
 
@@ -41,9 +42,8 @@ std::uint32_t attached_id(const bpf_tc_hook &hook)
 
 Result<> ensure_filter(bpf_tc_hook hook, const Fd &program)
 {
-	bpf_prog_info info{};
-	__u32 bytes = sizeof info;
-	if (bpf_obj_get_info_by_fd(program.get(), &info, &bytes) == 0 && attached_id(hook) == info.id)
+	if (const auto id = dataplane::info_of<bpf_prog_info>(program.get()).id;
+	    id != 0 && attached_id(hook) == id)
 		return {};
 	LIBBPF_OPTS(bpf_tc_opts, filter, .prog_fd = program.get(), .flags = BPF_TC_F_REPLACE,
 		    .handle = filter_handle, .priority = filter_priority);
@@ -79,10 +79,8 @@ Result<> detach_except(std::uint32_t kept_ifindex)
 Result<> pin_map(bpf_map *map, const std::string &bpffs)
 {
 	const std::string path = text(bpffs, '/', bpf_map__name(map));
-	bpf_map_info info{};
-	__u32 bytes = sizeof info;
-	if (const Fd old(bpf_obj_get(path.c_str()));
-	    old && bpf_obj_get_info_by_fd(old.get(), &info, &bytes) == 0 &&
+	const auto info = dataplane::info_of<bpf_map_info>(Fd(bpf_obj_get(path.c_str())).get());
+	if (info.id != 0 &&
 	    (info.max_entries != bpf_map__max_entries(map) || info.value_size != bpf_map__value_size(map)))
 		unlink(path.c_str());
 	const int error = -bpf_map__set_pin_path(map, path.c_str());
@@ -134,10 +132,8 @@ Counters read_counters(const std::string &bpffs)
 	static const int cpu_count = libbpf_num_possible_cpus();
 	Counters sums{};
 	const Fd map(bpf_obj_get((bpffs + counters_pin).c_str()));
-	bpf_map_info info{};
-	__u32 bytes = sizeof info;
-	if (!map || cpu_count < 1 || bpf_obj_get_info_by_fd(map.get(), &info, &bytes) != 0 ||
-	    info.value_size != sizeof(nw_geneve_counter))
+	if (cpu_count < 1 ||
+	    dataplane::info_of<bpf_map_info>(map.get()).value_size != sizeof(nw_geneve_counter))
 		return sums;
 	std::vector<nw_geneve_counter> per_cpu(static_cast<std::size_t>(cpu_count));
 	for (std::uint32_t outcome = 0; outcome < sums.size(); outcome++) {
