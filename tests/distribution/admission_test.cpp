@@ -75,6 +75,22 @@ TEST_CASE("a data plane that is older than the previous release is refused with 
 		"release 0.1.0+20270102192816.g9c8df257 is too old"));
 }
 
+TEST_CASE("a data plane refuses a parent that is older than the previous release")
+{
+	World world;
+	world.add("cp");
+	world.publish();
+	Machine &child = world.add("dp", {.parents = {"cp"}});
+	child.meddle = [](v1::ControlMessage &message) {
+		if (message.has_welcome())
+			message.mutable_welcome()->clear_accepts_rule_hits();
+	};
+	CHECK_FALSE(world.converges(1s));
+	CHECK(child.status().last_error.find("its release is too old: upgrade all") != std::string::npos);
+	child.meddle = {};
+	CHECK(world.converges(1min));
+}
+
 TEST_CASE("revocation is checked first, then the certificate's node id, a second instance, the version")
 {
 	World world;

@@ -148,14 +148,13 @@ std::size_t Distributor::send_query(const v1::HistoryQuery &query)
 	for (auto &[id, stream] : streams_) {
 		// Queries that pile up on a slow link would end its stream.
 		if (stream.node_id.empty() || stream.push == Stream::Push::unanswered ||
-		    !fleet_.at(stream.node_id).node().answers_queries() ||
 		    stream.unanswered_query_count++ >= QueryTable::limit_count)
 			continue;
 		stream.link->send(frame);
 		asked.insert(stream.node_id);
 	}
 	return std::ranges::count_if(known.nodes(), [&](const v1::FleetNode &node) {
-		return !is_stale(node) && node.node().answers_queries() && asked.contains(root_of(node));
+		return !is_stale(node) && asked.contains(root_of(node));
 	});
 }
 

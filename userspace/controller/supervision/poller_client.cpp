@@ -49,8 +49,7 @@ struct PollerClient::State {
 	bool stopping = false;                   // under mutex
 	grpc::ClientContext *watching = nullptr; // under mutex
 
-	grpc::Status watch_once(const std::function<void(v1::EventBatch &)> &take,
-				EventPosition *position = nullptr)
+	void watch_once(const std::function<void(v1::EventBatch &)> &take, EventPosition *position = nullptr)
 	{
 		grpc::ClientContext context;
 		if (position)
@@ -61,7 +60,7 @@ struct PollerClient::State {
 		{
 			const std::scoped_lock lock(mutex);
 			if (stopping)
-				return grpc::Status::CANCELLED;
+				return;
 			watching = &context;
 		}
 		const auto stream = stub->WatchBatches(&context, v1::WatchRequest{});
@@ -72,15 +71,13 @@ struct PollerClient::State {
 		}
 		for (v1::EventBatch batch; stream->Read(&batch);)
 			take(batch);
-		grpc::Status status = stream->Finish(); // The poller or this client is stopping.
 		// A poller that stops waits until its GOAWAY is acknowledged, and serves no new flows
 		// meanwhile. gRPC reads the connection only while a thread waits for it.
-		if (status.ok())
+		if (stream->Finish().ok())
 			channel->WaitForStateChange(GRPC_CHANNEL_READY,
 						    std::chrono::system_clock::now() + status_timeout);
 		const std::scoped_lock lock(mutex);
 		watching = nullptr;
-		return status;
 	}
 	bool pause(std::chrono::milliseconds time = reconnect_pause)
 	{
@@ -162,7 +159,7 @@ void PollerClient::watch(std::function<dataplane::FlowEvents()> wanted, dataplan
 	state_->watcher = std::thread([state = state_.get(), wanted = std::move(wanted),
 				       take = std::move(take), is_watched = std::move(is_watched)] {
 		do
-			(void)state->watch_once([&](const v1::EventBatch &batch) {
+			state->watch_once([&](const v1::EventBatch &batch) {
 				dataplane::for_each_event(batch, wanted(), take, is_watched);
 			});
 		while (state->pause());
@@ -180,7 +177,7 @@ void PollerClient::watch_batches(std::function<void(v1::EventBatch &)> take)
 		};
 		do
 			if (state->await_socket())
-				(void)state->watch_once(take_and_advance, &position);
+				state->watch_once(take_and_advance, &position);
 		while (state->pause());
 	});
 }
