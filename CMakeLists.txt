@@ -18,6 +18,7 @@ if(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)
 	add_compile_options(-fsigned-char) # as on x86-64, where the parsers are tested and fuzzed
 endif()
 add_link_options(-Wl,-z,relro,-z,now)
+add_link_options(-Wl,--as-needed) # gRPC lists fifty libraries, and the loader would search each of them before libc.
 if(NW_SANITIZE)
 	add_compile_options(-fsanitize=${NW_SANITIZE} -fno-sanitize-recover=undefined -fno-omit-frame-pointer)
 	add_link_options(-fsanitize=${NW_SANITIZE})

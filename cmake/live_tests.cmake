@@ -1,5 +1,7 @@
 # Registers the tests that need root. Each runs through tests/isolated, so that many can run at the same time.
 add_custom_target(live_programs) # everything that these tests start
+# With a prefix, Python ignores the bytecode of its own library. Unless it may write, each test compiles that again.
+set(nw_python_cache PYTHONPYCACHEPREFIX=${CMAKE_BINARY_DIR}/pycache PYTHONDONTWRITEBYTECODE=)
 
 # nw_live_test(NAME COMMAND word… [LABELS label…]): the label is `live` unless others are given.
 function(nw_live_test name)
@@ -10,7 +12,7 @@ function(nw_live_test name)
 	add_test(NAME ${name} COMMAND ${CMAKE_SOURCE_DIR}/tests/isolated ${live_COMMAND})
 	set_tests_properties(${name} PROPERTIES
 		LABELS "${live_LABELS}" SKIP_RETURN_CODE 77
-		ENVIRONMENT "NW_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};PYTHONPYCACHEPREFIX=${CMAKE_BINARY_DIR}/pycache")
+		ENVIRONMENT "NW_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};${nw_python_cache}")
 endfunction()
 
 # nw_live_doctest(NAME SOURCES file… [LINK lib…]): a live test in C++.

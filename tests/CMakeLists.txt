@@ -1,5 +1,8 @@
 # Adds each folder of tests that span modules.
 
+set(nw_python_of_path ${Python3_EXECUTABLE})
+set(Python3_EXECUTABLE /usr/bin/python3) # It sees the modules that scripts/install-deps takes from the distribution.
+
 # nw_python_test(NAME FILE): a Python test that needs no root. It can import tests/lab and the modules of scripts/lib.
 function(nw_python_test name file)
 	add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${file})

@@ -1,8 +1,7 @@
-# Tests the web console in headless Chromium. Debian installs Selenium only for its own Python.
+# Tests the web console in headless Chromium.
 if(NW_FUZZ)
 	return()
 endif()
-set(Python3_EXECUTABLE /usr/bin/python3)
 nw_live_programs(console)
 nw_python_test(console_form_edits form_edits_test.py)
 nw_generic_mode(console_clients console_cluster console_feeds console_fixes console_forms console_interception console_manual

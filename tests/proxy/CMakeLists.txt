@@ -6,5 +6,4 @@ add_executable(nw_proxy_host proxy_host.cpp)
 nw_precompiled(nw_proxy_host nw_headers)
 target_link_libraries(nw_proxy_host PRIVATE nw_proxy nw_policy)
 add_dependencies(live_programs nw_proxy_host)
-set(Python3_EXECUTABLE /usr/bin/python3) # It sees Debian's grpcio, websockets and h2.
 nw_live_programs(engine)

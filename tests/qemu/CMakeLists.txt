@@ -2,7 +2,6 @@
 if(NW_FUZZ)
 	return()
 endif()
-set(Python3_EXECUTABLE /usr/bin/python3) # It sees Debian's grpcio, websockets and h2.
 
 nw_live_programs(qemu LABELS live qemu)
 nw_start_first(qemu_three_machines qemu_verifier qemu_virtio)

@@ -2,8 +2,8 @@
 if(NW_FUZZ)
 	return()
 endif()
-set(Python3_EXECUTABLE /usr/bin/python3) # It sees Debian's grpcio, websockets and h2.
 nw_live_programs(service)
+nw_generic_mode(service_injection service_injection_clusters)
 nw_timing(service_protocols)
 nw_variant_cases(service_client_address "Slow*")
 nw_variant_cases(service_prefetch "Slow*")
