@@ -77,7 +77,10 @@ public:
 		NW_TRY(sandbox_.show_names(policy_.names));
 		const auto status =
 			NW_TRY(sandbox_.run(command, secrets_.masked(caller_.variables), [&] { tick(); }));
-		return finish(status);
+		const Result<int> outcome = finish(status);
+		for (const std::string &warning : sandbox_.close_exits(status != 0))
+			session_.warn(warning);
+		return outcome;
 	}
 
 private:
@@ -107,7 +110,7 @@ private:
 							   "run needs only the destinations behind it"));
 		return sandbox_.start({options_.openings(), std::move(proxy), words_.has("--report"),
 				       policy_.names.resolvers.search_domains, secrets_.parameters(),
-				       secrets_.hidden_files()});
+				       secrets_.hidden_files(), words_.all("--expose")});
 	}
 
 	// An edit can add the first HTTP rule, and the command reads its trust stores only once.

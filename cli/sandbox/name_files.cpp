@@ -6,7 +6,6 @@
 #include "base/text.h"
 #include "relay/addresses.h"
 #include "sandbox/layout.h"
-#include "sandbox/namespaces.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -92,8 +91,8 @@ std::string own_name_line(const relay::Hosts &hosts)
 	return name.empty() || hosts.contains(name) ? "" : text("127.0.1.1 ", name, '\n');
 }
 
-// The mount table becomes readable with priority when it changes.
-[[noreturn]] void keep_mounted(int mount_table, const std::vector<StandIn> &stand_ins)
+// The mount table becomes readable with priority when it changes. A new socket does not change it.
+[[noreturn]] void keep_mounted(int mount_table, const std::vector<StandIn> &stand_ins, const Step &cover_more)
 {
 	dup2(mount_table, STDIN_FILENO);
 	close_range(STDOUT_FILENO, ~0U, 0);
@@ -103,23 +102,23 @@ std::string own_name_line(const relay::Hosts &hosts)
 		pollfd table{STDIN_FILENO, POLLPRI, 0};
 		if (poll(&table, 1, timeout_ms) > 0)
 			timeout_ms = 0;
-		bool is_done = true;
+		bool is_done = cover_more().has_value();
 		for (const StandIn &each : stand_ins)
 			is_done &= each.cover().has_value();
 		for (const std::string &path : {relay::resolver_path, relay::hosts_path})
 			is_done &= cover_with_copy(path).has_value();
-		timeout_ms = is_done ? -1 : std::clamp(2 * timeout_ms, 1, retry_limit_ms);
+		timeout_ms = is_done ? retry_limit_ms : std::clamp(2 * timeout_ms, 1, retry_limit_ms);
 	}
 }
 
 // The command must not find a child that it has not started, so init adopts the process.
-Result<> start_keeper(const std::vector<StandIn> &stand_ins)
+Result<> start_keeper(const std::vector<StandIn> &stand_ins, const Step &cover_more)
 {
 	const Fd mount_table(open("/proc/self/mounts", O_RDONLY | O_CLOEXEC));
 	const pid_t child = mount_table ? fork() : -1;
 	if (child == 0) {
 		if (fork() == 0)
-			keep_mounted(mount_table.get(), stand_ins);
+			keep_mounted(mount_table.get(), stand_ins, cover_more);
 		_exit(0);
 	}
 	return call_result(child < 0 ? child : waitpid(child, nullptr, 0), "start", "a process");
@@ -142,8 +141,9 @@ Result<> write_name_files(const relay::NameSettings &names, const std::string &p
 			      proxy_line + own_name_line(names.hosts) + names.hosts.local_lines);
 }
 
-Result<> mount_name_files(const std::vector<HiddenFile> &hidden)
+Result<> mount_name_files(const std::vector<HiddenFile> &hidden, const Step &cover_more)
 {
+	NW_TRY(cover_more());
 	std::vector<StandIn> stand_ins;
 	for (const HiddenFile &file : hidden) {
 		const StandIn &added = stand_ins.emplace_back(file, stand_ins.size());
@@ -152,7 +152,7 @@ Result<> mount_name_files(const std::vector<HiddenFile> &hidden)
 	}
 	(void)cover_with_copy(relay::hosts_path); // Not every machine has that file.
 	NW_TRY(cover_with_copy(relay::resolver_path));
-	return start_keeper(stand_ins);
+	return start_keeper(stand_ins, cover_more);
 }
 
 } // namespace neuwerk::cli

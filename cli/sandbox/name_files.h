@@ -4,6 +4,7 @@
 
 #include "base/result.h"
 #include "relay/machine.h"
+#include "sandbox/namespaces.h"
 
 namespace neuwerk::cli {
 
@@ -19,7 +20,7 @@ struct HiddenFile {
 };
 
 // Mounts the files in this mount namespace. Linux removes such a mount when the machine replaces the file
-// below it, so this also starts a process that mounts them again.
-[[nodiscard]] Result<> mount_name_files(const std::vector<HiddenFile> &hidden);
+// below it, so this also starts a process that mounts them again. It also repeats `cover_more`.
+[[nodiscard]] Result<> mount_name_files(const std::vector<HiddenFile> &hidden, const Step &cover_more);
 
 } // namespace neuwerk::cli

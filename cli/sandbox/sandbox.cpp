@@ -186,6 +186,7 @@ Result<int> Sandbox::run(const std::vector<std::string> &command, Variables vari
 	for (const auto &[name, value] : own)
 		variables[name] = value;
 	variables_ = std::move(variables);
+	exits_ = NW_TRY(Exits::create(caller_, settings_.exposed_exits));
 	lookups_.start(copy_of(relay::resolver_path));
 	NW_TRY(await_success("/ready"));
 	return run_confined(
@@ -198,7 +199,7 @@ Result<> Sandbox::prepare_command() const
 		set_variable(name, value);
 	mount_trust_store(trust_variables_);
 	NW_TRY(enter_network(network_.command));
-	return mount_name_files(settings_.hidden_files);
+	return mount_name_files(settings_.hidden_files, [this] { return exits_.cover(); });
 }
 
 std::vector<CommandLine> Sandbox::command_lines() const

@@ -3,6 +3,7 @@
 
 #include "denials/denials.h"
 #include "sandbox/company_proxy.h"
+#include "sandbox/exits.h"
 #include "sandbox/lookup_watch.h"
 #include "sandbox/name_files.h"
 #include "sandbox/network.h"
@@ -21,6 +22,7 @@ public:
 		std::vector<std::string> search_domains = {};
 		Json::Array secret_parameters = {};
 		std::vector<HiddenFile> hidden_files = {};
+		std::vector<std::string> exposed_exits = {};
 	};
 
 	Sandbox(World &world, Caller caller);
@@ -39,6 +41,12 @@ public:
 	// of the command.
 	[[nodiscard]] Result<int> run(const std::vector<std::string> &command, Variables variables,
 				      const std::function<void()> &tick);
+
+	// Call it after run(). See Exits::finish().
+	[[nodiscard]] std::vector<std::string> close_exits(bool has_failed) const
+	{
+		return exits_.finish(caller_, has_failed);
+	}
 
 	// Returns what was denied since that time, up to about a second ago.
 	[[nodiscard]] Result<Evidence> evidence_since(std::int64_t unix_s);
@@ -65,6 +73,7 @@ private:
 	pid_t daemon_ = 0;
 	Variables trust_variables_, variables_;
 	LookupWatch lookups_;
+	Exits exits_;
 	Endpoint marker_;
 };
 
