@@ -78,6 +78,7 @@ class Modes(unittest.TestCase):
         self.prepare(fleet.data_plane(relay, name="leaf", ports=True, signing_key=control.signing_key()))
         self.gateway.up()
         control.ctl("secret", "set", "fabric", "-", input="key-of-a-fabric")
+        self.assertEqual(control.api("PUT", "/api/v1/secrets/unused", {"value": "no rule names it", "hosts": [NAME]})[0], 204)
         self.store_and_rotate(control)
         relay.daemon.kill()
         self.gateway.reboot()
@@ -86,7 +87,10 @@ class Modes(unittest.TestCase):
         self.assertEqual((self.gateway.cache / "secrets").stat().st_mode & 0o777, 0o600)
         relay.up()
         self.search_and_delete(control, fleet.machines)
-        eventually(lambda: not any((node.cache / "secrets").exists() for node in (relay, self.gateway)), "a secret without hosts is in no cache")
+        eventually(lambda: not any((node.cache / "secrets").exists() for node in (relay, self.gateway)), "no other secret is in a cache")
+        for rules, is_cached in (([injection("unused")], True), ([], False)):
+            control.ctl("policy", "apply", "-", input=json.dumps(POLICY | {"inject": rules}))
+            eventually(lambda is_cached=is_cached: (self.gateway.cache / "secrets").exists() == is_cached, "the cache follows the policy", PATIENCE_S)
 
 
 if __name__ == "__main__":

@@ -42,7 +42,7 @@ Result<> InjectedSecrets::start(Phase phase)
 		thread_.start(secrets_read_period, [this] { follow_store(); });
 		follows_store_ = true;
 	} else if (phase == Phase::catch_up && distribution_.control_plane()) {
-		distributor_ = distribution_.control_plane()->distributor();
+		publisher_ = distribution_.control_plane()->publisher();
 		read_soon();
 	}
 	return {};
@@ -60,8 +60,8 @@ void InjectedSecrets::follow_store()
 	set_fault(injection::read_secrets(cluster_.store(), cluster_.sealing())
 			  .map([this](const v1::InjectedSecrets &secrets) {
 				  publish(secrets);
-				  if (distribution::Distributor *distributor = distributor_)
-					  distributor->offer_secrets(secrets);
+				  if (Publisher *publisher = publisher_)
+					  publisher->offer_secrets(secrets);
 			  }));
 }
 

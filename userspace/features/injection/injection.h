@@ -1,7 +1,7 @@
 // Provides the secrets that the injection rules of the policy can use.
 //
-//   standalone node or cluster member   the stored secrets that have hosts; a control plane also sends them
-//   on data plane                          those that its parent has sent, or else those in its cache
+// A standalone node or a cluster member uses the stored secrets that have hosts. A data plane uses those that
+// its parent has sent, or else those in its cache.
 #pragma once
 
 #include "base/loop_thread.h"
@@ -15,14 +15,12 @@
 namespace neuwerk::v1 {
 class InjectedSecrets;
 }
-namespace neuwerk::distribution {
-class Distributor;
-}
 
 namespace neuwerk::daemon {
 
 class ClusterNode;
 class DistributionNode;
+class Publisher;
 
 class InjectedSecrets final : public Component {
 public:
@@ -54,7 +52,7 @@ private:
 	ClusterNode &cluster_;
 	DistributionNode &distribution_;
 	std::vector<std::function<void(const v1::InjectedSecrets &)>> listeners_;
-	std::atomic<distribution::Distributor *> distributor_ = nullptr;
+	std::atomic<Publisher *> publisher_ = nullptr;
 	std::atomic<bool> follows_store_ = false;
 	std::shared_ptr<void> watch_;
 

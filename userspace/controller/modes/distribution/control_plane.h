@@ -65,7 +65,7 @@ public:
 	[[nodiscard]] Result<> direct(state::Session &session, Directive directive,
 				      const std::string &node_id, bool is_set);
 
-	[[nodiscard]] const Publisher *publisher() const // null: this member serves no streams
+	[[nodiscard]] Publisher *publisher() const // null: this member serves no streams
 	{
 		return publisher_.get();
 	}

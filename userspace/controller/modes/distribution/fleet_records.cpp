@@ -71,6 +71,20 @@ Result<Published> FleetRecords::published() const
 	return now;
 }
 
+Result<std::set<std::string>> FleetRecords::secrets_named_in(std::uint64_t revision) const
+{
+	std::set<std::string> names;
+	const std::string document = revision == 0 ? "" : NW_TRY(policies_.at(revision)).document;
+	if (document.find(R"("inject")") == std::string::npos) // This spares the parsing of a large policy.
+		return names;
+	const auto fields = json_fields::object_of(document).value_or(boost::json::object());
+	if (const auto *rules = json_fields::member(fields, "inject"); rules && rules->is_array())
+		for (const boost::json::value &rule : rules->get_array())
+			if (const auto *keys = rule.if_object())
+				names.insert(json_fields::text_member(*keys, "secret").value_or(""));
+	return names;
+}
+
 Result<std::string> FleetRecords::document_of(std::uint64_t revision) const
 {
 	if (revision == 0)

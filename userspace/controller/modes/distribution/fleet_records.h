@@ -42,6 +42,7 @@ public:
 
 	[[nodiscard]] Result<Published> published() const;
 	[[nodiscard]] Result<std::string> document_of(std::uint64_t revision) const; // YAML
+	[[nodiscard]] Result<std::set<std::string>> secrets_named_in(std::uint64_t revision) const;
 	[[nodiscard]] Result<v1::Directives> directives() const;
 	[[nodiscard]] Result<crypto::SigningKey> signing_key() const; // not_found: none was needed yet
 	[[nodiscard]] std::string public_key() const;                 // empty: ditto

@@ -96,6 +96,7 @@ void Publisher::tick()
 	welcome_.set_is_cut_off(now >= cut_off_at_);
 	listener_.distributor.welcome_with(welcome_);
 	publish_lists();
+	secrets_.tick(now);
 	listener_.tick();
 }
 
@@ -168,6 +169,10 @@ Result<> Publisher::publish()
 					  now.record.source,
 					  ") ends the roll-out and goes to all data planes"));
 	}
+	// Data planes return to the previous revision by themselves if the new one is not confirmed.
+	NW_TRY(secrets_.set_revisions({now.record.revision, now.is_rolling_out() ? now.previous.revision : 0,
+				       now.confirmation ? now.confirmation->previous_revision : 0},
+				      deps_.clock.now()));
 	offer_ = {*newest, now.audience(), *stable};
 	publish_lists(); // A data plane gets the members of a new scope before the policy that needs them.
 	listener_.distributor.offer(offer_);

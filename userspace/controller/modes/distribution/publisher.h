@@ -3,6 +3,7 @@
 #pragma once
 
 #include "api/http/cluster.h"
+#include "controller/modes/distribution/named_secrets.h"
 #include "controller/policy/policy_component.h"
 #include "controller/modes/distribution/fleet_records.h"
 #include "base/loop_thread.h"
@@ -56,6 +57,11 @@ public:
 	{
 		return listener_.distributor;
 	}
+	// Data planes get those that their policies name. Safe from every thread.
+	void offer_secrets(const v1::InjectedSecrets &secrets)
+	{
+		secrets_.set_stored(secrets);
+	}
 	[[nodiscard]] std::string fault() const; // why data planes are not served; empty: they are
 	[[nodiscard]] std::string warning() const;
 
@@ -76,6 +82,7 @@ private:
 	FleetRecords &records_;
 	const distribution::TlsPaths tls_;
 	StreamListener listener_;
+	NamedSecrets secrets_{records_, listener_.distributor};
 	distribution::Offer offer_;
 	v1::Welcome welcome_;
 	std::int64_t valid_until_ms_ = 0;
