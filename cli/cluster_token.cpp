@@ -75,8 +75,12 @@ std::vector<Handler> cluster_token_handlers()
 		{.words = "cluster token create",
 		 .run =
 			 [](Session &session) {
-				 return become_neuwerkd(
-					 session, {"token", "create", "--kid", session.words.get("--kid")});
+				 std::vector<std::string> words{"token", "create", "--kid",
+								session.words.get("--kid")};
+				 if (session.words.has("--for-data-planes"))
+					 words.insert(words.end(), {"--for-data-planes",
+								    session.words.get("--for-data-planes")});
+				 return become_neuwerkd(session, words);
 			 },
 		 .offline = true},
 		{.words = "cluster token list", .run = list},

@@ -1,4 +1,5 @@
 """Tests which clients a control plane accepts, and what a data plane trusts."""
+import shutil
 import socket
 import ssl
 from pathlib import Path
@@ -116,7 +117,13 @@ class Trust(FleetTest):
         relay = self.fleet.data_plane(control, **enrolled)
         relay.keys["relay"] = {"enabled": True, "advertise": relay.address}
         relay.up().await_status(last_error="no seed answers")
-        node = self.fleet.data_plane(relay, signing_key=control.up().signing_key(), **enrolled).up()
+        node = self.fleet.data_plane(relay, signing_key=control.up().signing_key(), **enrolled)
+        relay.await_status(last_error="also admits voters")
+        limited = self.fleet.directory / "data-plane-token"
+        control.ctl_run("cluster", "token", "create", "--config", control.write_config(), "--kid", "planes", "--for-data-planes", limited, check=True)
+        for machine in (relay, node):
+            shutil.copy(limited, machine.directory / "state" / "bootstrap-token")
+        node.up()
         node.await_version(control.push(opening(WEB)))
         self.assertEqual(len(control.info()["nodes"]), 1)
         old = (control.cache / "tls" / "ca.crt").read_text()

@@ -28,7 +28,7 @@ namespace neuwerk::daemon {
 
 // Adds a bootstrap token to the file of this node, see offline.h. Needs no neuwerkd; one that runs sees it.
 [[nodiscard]] int create_token(const std::string &config_path, const ClusterFlags &flags,
-			       const std::string &kid);
+			       const std::string &kid, const std::string &data_plane_path);
 [[nodiscard]] int remove_token(const std::string &config_path, const ClusterFlags &flags,
 			       const std::string &kid);
 

@@ -109,12 +109,16 @@ std::pair<CLI::App *, CLI::App *> add_config_verbs(CLI::App &app)
 }
 
 // Returns the verbs `create` and `remove`.
-std::pair<CLI::App *, CLI::App *> add_token_verbs(CLI::App &app, std::string &kid)
+std::pair<CLI::App *, CLI::App *> add_token_verbs(CLI::App &app, std::string &kid,
+						  std::string &data_plane_path)
 {
 	CLI::App *token = app.add_subcommand("token", "manage bootstrap tokens for joining a cluster");
 	token->fallthrough()->require_subcommand(1);
 	CLI::App *create = token->add_subcommand("create", "add a random token to this node's token file");
 	create->add_option("--kid", kid, "token name, for example 2026-q3")->option_text("KID")->required();
+	create->add_option("--for-data-planes", data_plane_path,
+			   "limit the token to data planes, and write their token file")
+		->option_text("FILE");
 	CLI::App *remove = token->add_subcommand("remove", "remove a token from this node's token file");
 	remove->add_option("--kid", kid, "name of the token to remove")->option_text("KID")->required();
 	return {create->fallthrough(), remove->fallthrough()};
@@ -146,8 +150,8 @@ int run_command_line(int argc, char **argv)
 	CLI::App *uninstall =
 		app.add_subcommand("uninstall", "detach the XDP programs and remove all pinned maps");
 	const auto [check, explain] = add_config_verbs(app);
-	std::string kid;
-	const auto [create, remove] = add_token_verbs(app, kid);
+	std::string kid, data_plane_path;
+	const auto [create, remove] = add_token_verbs(app, kid, data_plane_path);
 	CLI::App *node = app.add_subcommand("node", "manage this node's identity");
 	CLI::App *reset =
 		node->add_subcommand("reset-identity", "reset the node identity, for example after cloning");
@@ -180,7 +184,7 @@ int run_command_line(int argc, char **argv)
 	if (*pair_setup || *pair_end)
 		return daemon::change_pair(config_path, pair, pair_end->parsed());
 	if (*create)
-		return daemon::create_token(config_path, flags, kid);
+		return daemon::create_token(config_path, flags, kid, data_plane_path);
 	if (*remove)
 		return daemon::remove_token(config_path, flags, kid);
 	if (*reset)

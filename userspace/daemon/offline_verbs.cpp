@@ -146,15 +146,20 @@ int change_pair(const std::string &config_path, const PairSetup &options, bool e
 			   report.error().kind == ErrorKind::invalid_argument ? exit_usage : exit_failed);
 }
 
-int create_token(const std::string &config_path, const ClusterFlags &flags, const std::string &kid)
+int create_token(const std::string &config_path, const ClusterFlags &flags, const std::string &kid,
+		 const std::string &data_plane_path)
 {
 	SystemFiles files;
 	const auto config = read_config(files, config_path, flags, config_sections());
 	if (!config)
 		return refuse_with(config.error(), exit_config);
 	const std::string path = token_path_of(*config);
-	if (const auto added = add_bootstrap_token(files, path, kid, unix_ms()); !added)
+	if (const auto added = add_bootstrap_token(files, path, kid, unix_ms(), data_plane_path); !added)
 		return refuse_with(added.error(), exit_failed);
+	if (!data_plane_path.empty())
+		return print(text("created bootstrap token ", kid, " in ", path,
+				  "\ncopy that file to every member, and only ", data_plane_path,
+				  " to the data planes, both with mode 0600\n"));
 	return print(text("created bootstrap token ", kid, " in ", path,
 			  "\ncopy the file to every node with mode 0600; in a running cluster, then run "
 			  "`neuwerkctl cluster token reseal`\n"));

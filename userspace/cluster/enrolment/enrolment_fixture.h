@@ -21,9 +21,19 @@ inline BootstrapToken test_token(std::string kid = "k1")
 	return {std::move(kid), std::string(32, 't'), std::nullopt, std::nullopt, {}, std::nullopt};
 }
 
+inline BootstrapToken data_plane_token()
+{
+	return {"planes",
+		std::string(32, 'p'),
+		std::nullopt,
+		std::nullopt,
+		{Role::data_plane, Role::relay},
+		std::nullopt};
+}
+
 struct TestCluster {
 	std::shared_ptr<FakeLeaderRecords> records = std::make_shared<FakeLeaderRecords>();
-	BootstrapTokens tokens{{test_token()}, {}};
+	BootstrapTokens tokens{{test_token(), data_plane_token()}, {}};
 	std::string seed_id = crypto::random_uuid();
 	std::string seed_key = crypto::generate_private_key(crypto::KeyType::p256);
 	std::optional<Founding> founding;
@@ -88,7 +98,7 @@ struct TestCluster {
 			.endpoint = "192.0.2.2:9600",
 			.role = role,
 			.key_pem = crypto::generate_private_key(crypto::KeyType::p256),
-			.token = test_token()};
+			.token = role == Role::voter ? test_token() : data_plane_token()};
 	}
 
 	[[nodiscard]] JoinAttempt attempt(const Joiner &joiner) const

@@ -131,6 +131,19 @@ TEST_CASE(
 	CHECK(cluster.join(joiner_at(1), "another"));
 }
 
+TEST_CASE("a token that admits voters enrols no new data plane, but renews a known one")
+{
+	TestCluster cluster;
+	const Joiner known = cluster.joiner(Role::data_plane);
+	Joiner with_voter_token = known;
+	with_voter_token.token = test_token();
+	const auto refused = cluster.join(with_voter_token);
+	REQUIRE_FALSE(refused);
+	CHECK(refused.error().what.starts_with("token 'k1' also admits voters"));
+	REQUIRE(cluster.join(known));
+	CHECK(cluster.join(with_voter_token));
+}
+
 TEST_CASE("activating a replacement evicts the old node, unless that node has moved meanwhile")
 {
 	Wiped cluster;

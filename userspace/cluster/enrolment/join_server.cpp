@@ -2,6 +2,7 @@
 #include "cluster/enrolment/join_server.h"
 
 #include "base/address.h"
+#include "base/log.h"
 #include "base/printable.h"
 #include "base/text.h"
 #include "cluster/enrolment/join_admission.h"
@@ -178,6 +179,21 @@ struct JoinServer::State {
 		return {};
 	}
 
+	// A data plane that is already enrolled must still be able to renew its certificate.
+	static Walk check_limited_token(const JoinContext &context)
+	{
+		if (context.checked.role == Role::voter || !context.token.may_enrol(Role::voter))
+			return {};
+		const std::string advice = text("token '", context.token.kid,
+						"' also admits voters and opens backups: give data planes "
+						"one from `neuwerkctl cluster token create "
+						"--for-data-planes FILE`, and rotate this one");
+		if (context.node_revision == 0)
+			return refuse(JoinStatus::permission_denied, advice);
+		log::warning(text("join: data plane ", context.checked.node_id, ": ", advice));
+		return {};
+	}
+
 	Walk check_names(JoinContext &context) const
 	{
 		auto csr = crypto::read_request(context.request.csr);
@@ -242,7 +258,7 @@ struct JoinServer::State {
 		if (*retired)
 			return tl::unexpected(refusal_of_retired(context.applicant, context.nodes));
 		context.admission = NW_TRY(admit(context.applicant, context.nodes, with.is_alive));
-		return {};
+		return check_limited_token(context);
 	}
 
 	Walk count_use(JoinContext &context) const

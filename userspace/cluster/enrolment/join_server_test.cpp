@@ -338,7 +338,7 @@ TEST_CASE("a token enrols only the roles and as many nodes as it says")
 {
 	TestCluster cluster;
 	cluster.tokens.tokens[0].roles = {Role::data_plane};
-	cluster.tokens.tokens[0].max_uses = 2;
+	cluster.tokens.tokens[1].max_uses = 2;
 	const auto voter = cluster.join(cluster.joiner());
 	REQUIRE_FALSE(voter);
 	CHECK(voter.error().status == JoinStatus::permission_denied);
@@ -350,7 +350,7 @@ TEST_CASE("a token enrols only the roles and as many nodes as it says")
 	const auto third = cluster.join(cluster.joiner(Role::data_plane));
 	REQUIRE_FALSE(third);
 	CHECK(third.error().status == JoinStatus::permission_denied);
-	CHECK(third.error().what == "token 'k1' is used up: max_uses is 2");
+	CHECK(third.error().what == "token 'planes' is used up: max_uses is 2");
 }
 
 TEST_CASE("a CSR may name the endpoint and what is allowed, nothing else and nothing less")
@@ -590,7 +590,7 @@ TEST_CASE("uses of a token are counted, and nonces are deleted once they cannot 
 	TestCluster cluster;
 	for (int i = 0; i < 3; i++)
 		REQUIRE(cluster.join(cluster.joiner(Role::relay), text("s", i)));
-	CHECK(cluster.records->value(text(key::bootstrap_uses, "k1")) == "3");
+	CHECK(cluster.records->value(text(key::bootstrap_uses, "planes")) == "3");
 	CHECK(cluster.records->list(key::join_nonces)->size() == 3);
 	cluster.pass(601s);
 	REQUIRE(cluster.join(cluster.joiner(Role::relay)));

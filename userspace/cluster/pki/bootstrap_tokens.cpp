@@ -197,10 +197,11 @@ const BootstrapToken *BootstrapTokens::find(std::string_view kid) const
 	return found == tokens.end() ? nullptr : &*found;
 }
 
-Result<BootstrapToken> BootstrapTokens::current(std::int64_t now_ms) const
+Result<BootstrapToken> BootstrapTokens::current(std::int64_t now_ms, Role role) const
 {
-	const auto rank = [](const BootstrapToken &token) {
-		return std::tuple(token.valid_from_ms.value_or(0), token.valid_until_ms.value_or(INT64_MAX),
+	const auto rank = [role](const BootstrapToken &token) {
+		return std::tuple(token.may_enrol(role), !token.may_enrol(Role::voter),
+				  token.valid_from_ms.value_or(0), token.valid_until_ms.value_or(INT64_MAX),
 				  std::string_view(token.kid));
 	};
 	const BootstrapToken *best = nullptr;

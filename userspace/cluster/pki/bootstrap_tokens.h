@@ -46,8 +46,9 @@ struct BootstrapTokens {
 	[[nodiscard]] const BootstrapToken *find(std::string_view kid) const; // null: none
 
 	// Valid now, latest valid_from (missing: 1970), then latest valid_until (missing: for ever), then
-	// the larger kid. Fails with not_found when none is valid.
-	[[nodiscard]] Result<BootstrapToken> current(std::int64_t now_ms) const;
+	// the larger kid. Before those, a token counts that is for `role` and for no voter besides.
+	// Fails with not_found when none is valid.
+	[[nodiscard]] Result<BootstrapToken> current(std::int64_t now_ms, Role role = Role::voter) const;
 };
 
 // Errors are invalid_argument and begin "bootstrap token: ".

@@ -174,7 +174,7 @@ Reseal plan_reseal(const RootKey &root, const BootstrapTokens &tokens,
 		   const std::vector<state::Record> &copies)
 {
 	// A copy lets its token decrypt every backup, and data planes must not learn the cluster's secrets.
-	// Their tokens get a first copy only if the file has no other token that could restore a backup.
+	// An existing copy for their token goes once another token can restore a backup.
 	const bool has_voter_token = std::ranges::any_of(
 		tokens.tokens, [](const BootstrapToken &token) { return token.may_enrol(Role::voter); });
 	Reseal plan;
@@ -189,8 +189,12 @@ Reseal plan_reseal(const RootKey &root, const BootstrapTokens &tokens,
 			const auto opened = root_key_of_token(token, copy.value);
 			is_good = opened && opened->bytes() == root.bytes();
 		}
-		if (revision == 0 && has_voter_token && !token.may_enrol(Role::voter))
+		if (!token.may_enrol(Role::voter)) {
+			if (revision != 0 && has_voter_token)
+				plan.operations.insert(plan.operations.end(),
+						       {state::require(key, revision), state::erase(key)});
 			continue;
+		}
 		if (is_good) {
 			plan.kept_kids.push_back(token.kid);
 			continue;

@@ -205,23 +205,19 @@ TEST_CASE(
 	const RootKey root = RootKey::random();
 	BootstrapToken planes = token("planes", 'p');
 	planes.roles = {Role::data_plane, Role::relay};
-	const BootstrapTokens file{{token("members"), planes}, {}}; // planes is current
+	const BootstrapTokens file{{token("members"), planes}, {}};
 	const auto reseal = plan_reseal(root, file, {});
 	CHECK(reseal.sealed_kids == std::vector<std::string>{"members"});
 	CHECK(applied({}, reseal.operations).size() == 1);
 
-	auto copies = applied({}, plan_reseal(root, {{planes}, {}}, {}).operations);
-	REQUIRE(copies.size() == 1);
-	CHECK_FALSE(plan_drop(file, "planes", copies, now_ms)); // it is the only copy
+	CHECK(plan_reseal(root, {{planes}, {}}, {}).operations.empty());
 
-	// An existing copy stays until it is dropped, and a replaced secret no longer decrypts it.
-	CHECK(plan_reseal(root, file, copies).kept_kids == std::vector<std::string>{"planes"});
-	BootstrapTokens replaced = file;
-	replaced.tokens[1].secret = token("planes", 'x').secret;
-	copies = applied(copies, plan_reseal(root, replaced, copies).operations);
-	for (const state::Record &copy : copies)
-		CHECK_FALSE(root_key_of_token(planes, copy.value));
-	const auto drop = plan_drop(replaced, "planes", copies, now_ms);
-	REQUIRE(drop);
-	CHECK(plan_reseal(root, replaced, applied(copies, *drop)).operations.empty());
+	// A stored copy goes with the first reseal that leaves another one.
+	auto copies = applied({}, plan_reseal(root, {{token("planes", 'p')}, {}}, {}).operations);
+	REQUIRE(copies.size() == 1);
+	CHECK_FALSE(plan_drop(file, "planes", copies, now_ms));
+	CHECK(plan_reseal(root, {{planes}, {}}, copies).operations.empty());
+	copies = applied(copies, plan_reseal(root, file, copies).operations);
+	REQUIRE(copies.size() == 1);
+	CHECK_FALSE(root_key_of_token(planes, copies.front().value));
 }

@@ -7,6 +7,7 @@
 #include "base/timestamps.h"
 #include "cluster/pki/pki.h"
 #include "base/crypto/crypto.h"
+#include "controller/recovery/replacement.h"
 #include "controller/recovery/take_over.h"
 #include "store/identity/identity.h"
 
@@ -55,7 +56,7 @@ std::string token_path_of(const Config &config)
 }
 
 Result<> add_bootstrap_token(Files &files, const std::string &path, const std::string &kid,
-			     std::int64_t now_ms)
+			     std::int64_t now_ms, const std::string &data_plane_path)
 {
 	auto document = NW_TRY(read_tokens(files, path));
 	json::array &tokens = document.at("tokens").as_array();
@@ -66,8 +67,15 @@ Result<> add_bootstrap_token(Files &files, const std::string &path, const std::s
 					 " already: choose another, or remove that one first"));
 	json::object token{{"kid", kid},
 			   {"token", text("hex:", crypto::to_hex(crypto::random_bytes(token_bytes)))}};
-	if (!tokens.empty())
+	if (!data_plane_path.empty()) {
+		if (is_there(data_plane_path))
+			return fail(ErrorKind::conflict, text("bootstrap token: ", data_plane_path,
+							      " exists: choose another file"));
+		token["roles"] = {"data_plane", "relay"};
+		NW_TRY(write_tokens(files, data_plane_path, {{"tokens", json::array{token}}}));
+	} else if (!tokens.empty()) {
 		token["valid_from"] = format_time(now_ms);
+	}
 	tokens.push_back(std::move(token));
 	return write_tokens(files, path, document);
 }

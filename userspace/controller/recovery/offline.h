@@ -16,8 +16,9 @@ namespace neuwerk::daemon {
 // Adds a random token of 32 bytes under `kid`. The file has mode 0600 and is replaced atomically. If it has
 // other tokens, the new one is valid from `now_ms` (Unix time), which makes it the current one. Fails with
 // conflict if the kid exists, and with the error of load_bootstrap_tokens() for an invalid file.
+// With `data_plane_path`, the token admits only data planes and relays, and that new file gets it alone.
 [[nodiscard]] Result<> add_bootstrap_token(Files &files, const std::string &path, const std::string &kid,
-					   std::int64_t now_ms);
+					   std::int64_t now_ms, const std::string &data_plane_path = {});
 // Fails with not_found if the file lacks `kid`, and with conflict if that is its only token.
 [[nodiscard]] Result<> remove_bootstrap_token(Files &files, const std::string &path, const std::string &kid);
 

@@ -75,6 +75,22 @@ TEST_CASE("a token that is added becomes the current one, and the others stay as
 	CHECK(current->kid == "a");
 }
 
+TEST_CASE("a token for data planes is alone in their file, and members keep their own")
+{
+	const TemporaryDirectory directory;
+	SystemFiles files;
+	const std::string path = directory / "bootstrap-token", theirs = directory / "theirs";
+	REQUIRE(add_bootstrap_token(files, path, "2027", now_ms));
+	REQUIRE(add_bootstrap_token(files, path, "planes", now_ms, theirs));
+	CHECK(add_bootstrap_token(files, path, "again", now_ms, path).error().kind == ErrorKind::conflict);
+	const auto all = tokens_of(files, path), limited = tokens_of(files, theirs);
+	CHECK(all.current(now_ms)->kid == "2027");
+	CHECK(all.current(now_ms, cluster::Role::relay)->kid == "planes");
+	REQUIRE(limited.tokens.size() == 1);
+	CHECK(limited.tokens[0].secret == all.find("planes")->secret);
+	CHECK_FALSE(all.find("planes")->may_enrol(cluster::Role::voter));
+}
+
 TEST_CASE("a token is added to a file that an editor saved with a byte-order mark")
 {
 	const TemporaryDirectory directory;

@@ -90,7 +90,8 @@ Result<RootKeyCopies> BackupComponent::root_key_copies(const cluster::RootKey &r
 			return tl::unexpected(tokens.error());
 		if (tokens)
 			for (const cluster::BootstrapToken &token : tokens->tokens)
-				copies[token.kid] = cluster::root_key_for_token(root, token);
+				if (token.may_enrol(cluster::Role::voter))
+					copies[token.kid] = cluster::root_key_for_token(root, token);
 	}
 	if (!copies.empty())
 		return copies;

@@ -57,7 +57,8 @@ Result<std::string> EnrolledCertificate::own_key()
 Result<> EnrolledCertificate::join()
 {
 	const auto tokens = NW_TRY(cluster::load_bootstrap_tokens(files_, config_.token_path));
-	auto token = NW_TRY(tokens.current(now_ms_()));
+	const cluster::Role role = config_.relay ? cluster::Role::relay : cluster::Role::data_plane;
+	auto token = NW_TRY(tokens.current(now_ms_(), role));
 	auto key = NW_TRY(own_key());
 	const auto seeds = NW_TRY(cluster::unfold_seeds(config_.join_seeds, cluster::look_up_service));
 	const cluster::Joiner joiner{
@@ -66,7 +67,7 @@ Result<> EnrolledCertificate::join()
 		.instance_id = node_.instance_id(),
 		.endpoint = config_.relay ? config_.relay_advertise
 					  : text(node_.node_id(), ".invalid:", distribution::default_port),
-		.role = config_.relay ? cluster::Role::relay : cluster::Role::data_plane,
+		.role = role,
 		.key_pem = std::move(key),
 		.token = std::move(token)};
 	const auto enrolment = cluster::enrol(
