@@ -6,6 +6,7 @@
 #include "base/timestamps.h"
 #include "cluster/raft/new_epoch.h"
 #include "base/crypto/pki.h"
+#include "controller/recovery/later_revocations.h"
 #include "controller/recovery/offline.h"
 #include "controller/recovery/replacement.h"
 #include "controller/recovery/restore_check.h"
@@ -52,11 +53,13 @@ public:
 		NW_TRY(files_.write_synced(staging_ + "/state.db", opened.backup.records));
 		if (!facts.blocks.empty())
 			NW_TRY(files_.write_synced(staging_ + blocks_file, facts.blocks));
+		const std::string revocations = keep_revocations();
 		const Result<std::string> done =
 			is_cluster ? as_cluster(opened.tokens, std::move(opened.root),
 						crypto::generate_private_key(crypto::KeyType::p256))
 				   : as_appliance(opened.root);
-		return done ? Result<std::string>(text("restored ", opened.description, *done)) : done;
+		return done ? Result<std::string>(text("restored ", opened.description, revocations, *done))
+			    : done;
 	}
 
 	Result<std::string> from_own_records()
@@ -83,8 +86,8 @@ public:
 	void sweep() const
 	{
 		std::error_code unimportant;
-		for (const std::string &path :
-		     {paths_.store_directory, paths_.incarnation, paths_.tls_directory, secret_path_})
+		for (const std::string &path : {paths_.store_directory, paths_.incarnation,
+						paths_.tls_directory, secret_path_, replaced_copy()})
 			std::filesystem::remove_all(successor_of(path), unimportant);
 	}
 
@@ -92,6 +95,31 @@ private:
 	static std::string successor_of(const std::string &path)
 	{
 		return text(path, successor_suffix);
+	}
+
+	[[nodiscard]] std::string replaced_copy() const
+	{
+		return paths_.store_directory + "-replaced";
+	}
+
+	// Returns a line for the operator. A damaged store is a reason for a restore, so it must not prevent
+	// one.
+	[[nodiscard]] std::string keep_revocations() const
+	{
+		if (!is_there(paths_.store_directory + "/state.db"))
+			return {};
+		const auto kept = [&]() -> Result<std::size_t> {
+			state::Options copy = store_options();
+			copy.directory = successor_of(replaced_copy());
+			NW_TRY(state::salvage(paths_.store_directory, copy.directory));
+			const auto replaced = NW_TRY(state::Store::open(copy));
+			const auto restored = NW_TRY(state::Store::open(store_options()));
+			return keep_later_revocations(*replaced, *restored);
+		}();
+		if (!kept)
+			return text("warning: repeat the revocations that were made after the backup: ",
+				    kept.error().what, '\n');
+		return *kept == 0 ? "" : text("kept this host's later revocations: ", *kept, '\n');
 	}
 
 	[[nodiscard]] Result<> check_vacant(bool with_secret) const

@@ -10,6 +10,9 @@
 #include "controller/recovery/dying_files_fixture.h"
 #include "controller/recovery/offline.h"
 #include "controller/recovery/replacement.h"
+#include "store/identity/identity.h"
+#include "store/records/records.h"
+#include "store/state/copy.h"
 #include "store/state/temporary_store.h"
 
 #include <doctest/doctest.h>
@@ -163,6 +166,57 @@ TEST_CASE("existing records are replaced only with --set-aside")
 							"store.before-restore-20270115T080000Z"});
 	CHECK(world.files.read(world.host + "/secret.key.before-restore-20270115T080000Z") == old);
 	CHECK(std::filesystem::exists(world.host + "/store.before-restore-20270115T080000Z/state.db"));
+}
+
+TEST_CASE("a restore on the same host keeps the later revocations, and a damaged store does not prevent it")
+{
+	for (const bool is_member : {false, true}) {
+		World world;
+		if (is_member)
+			world.found();
+		const auto identity_of = [](state::Store &store) {
+			return identity::Identity::open(store, {"test", std::string(32, 'k')},
+							[] { return now_ms; })
+				.value();
+		};
+		const auto identity = identity_of(*world.store);
+		state::Session session(*world.store, "test");
+		const std::string retired = identity->mint({.sub = "alice"}).value(),
+				  old_kid = identity->keys()->front().kid;
+		REQUIRE(identity->rotate_key(session));
+		const auto mint = [&] {
+			const auto account =
+				identity->create_account({"a", {}, identity::Role::admin}, session);
+			return identity->mint_token(account->id, {}, session).value();
+		};
+		const identity::MintedToken kept = mint(), revoked = mint(), disabled = mint();
+		world.back_up();
+
+		const std::string event = text(records::key::revocations, "user/bob");
+		REQUIRE(identity->retire_key(old_kid, session));
+		REQUIRE(identity->revoke_token(revoked.meta.service_account_id, revoked.meta.id, session));
+		REQUIRE(identity->disable_account(disabled.meta.service_account_id, session));
+		REQUIRE(session.write({state::put(event, "{}"), state::put("later", "")}));
+		REQUIRE(make_private_directory(world.host + "/store"));
+		REQUIRE(world.store->backup_to(world.host + "/store/state.db"));
+		REQUIRE(state::Store::open({.directory = world.host + "/store"}));
+		CHECK(world.restore(is_member, {.set_aside = true})->find("later revocations: 5\n") !=
+		      std::string::npos);
+		REQUIRE(state::salvage(world.host + "/store", world.directory / "read"));
+		const auto restored = state::Store::open({.directory = world.directory / "read"}).value();
+		for (const std::string &token : {kept.token, revoked.token, disabled.token, retired})
+			CHECK(identity_of(*restored)->check_token(token).has_value() ==
+			      (token == kept.token));
+		CHECK(restored->get(event).value());
+		CHECK_FALSE(restored->get("later").value());
+
+		std::ofstream(world.host + "/store/state.db") << std::string(8192, 'x');
+		const auto again =
+			daemon::restore(world.files, world.config(is_member),
+					{.archive = world.archive, .set_aside = true}, now_ms + 1000);
+		REQUIRE_MESSAGE(again, (again ? "" : again.error().what));
+		CHECK(again->find("warning: repeat the revocations") != std::string::npos);
+	}
 }
 
 TEST_CASE("an interrupted restore is not mistaken for a complete one")
