@@ -70,14 +70,14 @@ std::vector<std::string> trimmed_list(const std::string &list)
 // A misspelt role would make a token that may only read, and nobody would say so.
 Result<> check_roles(const Words &words)
 {
-	const std::vector<std::string> known = {"admin", "readonly", "cluster.view"};
+	const std::vector<std::string> known = {"admin", "readonly", "monitor", "cluster.view"};
 	for (const std::string &role : trimmed_list(words.get("--roles"))) {
 		const std::string near = nearest(role, known);
 		if (std::ranges::find(known, lower(role)) == known.end() &&
 		    !lower(role).starts_with("cache."))
 			return fail(ErrorKind::invalid_argument,
 				    text("--roles: '", role,
-					 "' is not one of admin, readonly, cluster.view, cache.NAME",
+					 "' is not one of admin, readonly, monitor, cluster.view, cache.NAME",
 					 near.empty() ? "" : text("; did you mean ", near, '?')));
 	}
 	return {};
@@ -103,7 +103,7 @@ Result<> mint(const Session &session)
 		body.set("roles", roles);
 	}
 	if (!words.has("--roles"))
-		session.note("this token is read-only; use --roles admin for write access");
+		session.note("this token is read-only, and sees no data about clients; see --roles");
 	return session.send("POST", "/api/v1/local/tokens", body, [&](const Json &answer) {
 		return session.is_table() ? answer["token"].text() + '\n'
 					  : structured(answer, session.style.format);

@@ -87,10 +87,11 @@ TEST_CASE("a value that is none of those that exist names its neighbour")
 		const char *what;
 	} rows[] = {
 		{{"auth", "token", "mint", "--sub", "a", "--roles", "admin,amdin"},
-		 "--roles: 'amdin' is not one of admin, readonly, cluster.view, cache.NAME; did you mean "
+		 "--roles: 'amdin' is not one of admin, readonly, monitor, cluster.view, cache.NAME; did you "
+		 "mean "
 		 "admin?"},
 		{{"service-account", "create", "ci", "--role", "amdin"},
-		 "--role: 'amdin' is not one of readonly, admin; did you mean admin?"},
+		 "--role: 'amdin' is not one of monitor, readonly, admin; did you mean admin?"},
 		{{"audit", "list", "--since", "60"},
 		 "--since: '60' would be Unix time, in 1970: 60m or 60h?"},
 		{{"audit", "list", "--until", "soon"},

@@ -1,6 +1,7 @@
 // Implements `neuwerkctl fabric` and `genkey`, which manage the members, keys and events of fabrics.
 #include "nouns.h"
 
+#include "base/printable.h"
 #include "base/text.h"
 
 #include <unistd.h>
@@ -44,6 +45,16 @@ void tell_warnings(const Session &session, const Json &answer)
 {
 	for (const Json &warning : answer["warnings"].items())
 		session.warn(warning.text());
+}
+
+std::string revoked_lines(const Json &event)
+{
+	std::string lines;
+	for (const Json &token : event["revoked_tokens"].items())
+		lines += text("\nalso revoked: token ", token["id"].text(), " (",
+			      printable(token["name"].text()), ") of the service account ",
+			      token["service_account_id"].text());
+	return lines;
 }
 
 std::string scope_of(const Json &event)
@@ -108,6 +119,8 @@ Result<> emit_event(const Session &session, const std::string &topic, const std:
 				  {"subject", subject},
 				  {"payload", payload},
 				  {"fabric", session.words.get("--fabric")}});
+	if (session.words.has("--keep-created"))
+		body.set("keep_created_tokens", true);
 	if (session.words.has("--for"))
 		body.set("ttl", text(parse_duration_s(session.words.get("--for")).value_or(0)));
 	return session.client().send_json("POST", "/api/v1/events", body).map([&](const Answer &answer) {
@@ -121,7 +134,7 @@ Result<> emit_event(const Session &session, const std::string &topic, const std:
 		tell_warnings(session, event);
 		session.done(text(event["subject"].text(), what,
 				  event["until"].is_null() ? "" : " until " + event["until"].text(),
-				  scope_of(event)),
+				  scope_of(event), revoked_lines(event)),
 			     event);
 		const std::string fabric = session.words.get("--fabric");
 		for (const Json &other : event["other_addresses"].items())

@@ -61,14 +61,21 @@ Result<> update_account(const Session &session)
 	return session.send("PUT", account_path(*account), body, as_object(session.style));
 }
 
+std::string created_query(const Words &words)
+{
+	return words.has("--revoke-created") ? "?revoke_created=true" : "";
+}
+
 Result<> disable_account(const Session &session)
 {
 	const auto account = find_account(session, session.words.get("ACCOUNT"));
 	if (!account)
 		return tl::unexpected(account.error());
-	const auto answer = session.client().send_json("DELETE", account_path(*account), {});
+	const auto answer = session.client().send_json(
+		"DELETE", account_path(*account) + created_query(session.words), {});
 	if (!answer)
 		return tl::unexpected(answer.error());
+	session.warn_of(answer->response);
 	session.done(text("disabled service account ", (*account)["name"].text(), " (",
 			  (*account)["id"].text(), "); its tokens are revoked"),
 		     Json::object({{"id", (*account)["id"]}, {"status", "disabled"}}));
@@ -124,9 +131,12 @@ Result<> revoke_token(const Session &session)
 		return tl::unexpected(account.error());
 	const std::string token = session.words.get("TOKEN_ID");
 	const auto answer = session.client().send_json(
-		"DELETE", account_path(*account) + "/tokens/" + percent_encoded(token), {});
+		"DELETE",
+		account_path(*account) + "/tokens/" + percent_encoded(token) + created_query(session.words),
+		{});
 	if (!answer)
 		return tl::unexpected(answer.error());
+	session.warn_of(answer->response);
 	session.done(text("revoked token ", token), Json::object({{"id", token}, {"status", "revoked"}}));
 	return {};
 }

@@ -8,7 +8,7 @@ add_executable(nw_api_host api_host_main.cpp pretended_appliance.cpp)
 nw_precompiled(nw_api_host nw_headers)
 target_link_libraries(nw_api_host PRIVATE nw_daemon Boost::json)
 
-nw_test(route_table_test SOURCES openapi_test.cpp route_placement_test.cpp LINK nw_daemon)
+nw_test(route_table_test SOURCES openapi_test.cpp route_placement_test.cpp route_roles_test.cpp LINK nw_daemon)
 
 function(nw_api_tests folder)
 	foreach(name ${ARGN})

@@ -2,4 +2,5 @@
 if(NOT NW_FUZZ)
 	nw_live_programs(login)
 	nw_generic_mode(login_glewlwyd login_links login_sso)
+	nw_variant_cases(login_revocation Modes.*)
 endif()

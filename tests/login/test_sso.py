@@ -170,7 +170,20 @@ class Sso(unittest.TestCase):
         self.mock.discovery = {"userinfo_endpoint": f"{self.mock.url}/refusing"}
         self.assertEqual(self.outcome(admin_groups=["a"], admin_subjects=["user-1"], require_role_mapping=True), "admin")
         self.assertEqual(self.outcome(admin_groups=["a"]), "readonly")
-        self.assertRegex(self.outcome(readonly_groups=["a"], default_role="admin"), "^401")
+        self.assertEqual(self.outcome(readonly_groups=["a"], default_role="admin"), "readonly")
+        self.assertRegex(self.outcome(readonly_email_domains=["corp.example"], default_role="admin"), "^401")
+
+    def test_a_new_provider_admits_only_mapped_users_unless_its_request_names_the_others(self) -> None:
+        self.check_claims({"default_role": None, "readonly_groups": ["helpdesk"]},
+                          ({"groups": ["canteen"]}, "403 no matching role"), ({"groups": ["helpdesk"]}, "readonly"))
+        self.mock.claims = VERIFIED
+        for settings, status in (({"default_role": None}, 403), ({"default_role_reads_clients": False}, 403), ({}, 200)):
+            self.agent.log_in(self.provider(allowed_email_domains=["corp.example"], **settings))
+            self.assertEqual([self.agent.request(f"/api/v1/{path}").status for path in ("status", "dns/grants")], [200, status])
+
+    def test_a_missing_groups_claim_gives_no_higher_role_than_a_group_could(self) -> None:
+        for settings in ({"default_role": "admin"}, BY_DOMAIN):
+            self.check_claims({**settings, "readonly_groups": ["interns"]}, (VERIFIED, "readonly"), ({**VERIFIED, "groups": []}, "admin"))
 
     def test_the_keys_of_an_object_are_groups(self) -> None:
         self.check_claims({"admin_groups": ["net"]}, ({"groups": {"net": {"1": "corp"}}}, "admin"), ({"groups": {"net": False}}, "readonly"))

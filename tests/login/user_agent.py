@@ -4,6 +4,7 @@ import http.client
 import json
 import ssl
 from collections import defaultdict
+from collections.abc import Callable
 from urllib.parse import parse_qsl, urlsplit
 
 from lab.api_target import Reply
@@ -19,7 +20,7 @@ def query_of(url: str) -> dict[str, str]:
 
 
 def add_provider(node: Daemon, **settings: object) -> str:
-    status, body, _ = node.api("POST", PROVIDERS, {"name": "Corp", "kind": "generic-oidc", "client_id": "neuwerk", **settings})
+    status, body, _ = node.api("POST", PROVIDERS, {"name": "Corp", "kind": "generic-oidc", "client_id": "neuwerk", "default_role": "readonly", **settings})
     assert status == 200, body
     return body["id"]
 
@@ -46,6 +47,20 @@ class UserAgent:
             reply = Reply(connection.getresponse())
         jar.update(cookie.partition(";")[0].split("=", 1) for cookie in reply.headers.get_all("set-cookie", []))
         return reply
+
+    def begin_request(self, path: str) -> Callable[[Json], Reply]:
+        """Returns when the node has admitted the head of a POST. The result sends its body."""
+        connection = http.client.HTTPSConnection(self.nodes[0].address, urlsplit(SITE).port, timeout=60, context=ssl._create_unverified_context())
+        headers = {"Cookie": f"neuwerk_auth={self.cookies['firewall.example']['neuwerk_auth']}", "Content-Length": "100", "Expect": "100-continue"}
+        with self.nodes[0].gate.entered():
+            connection.request("POST", path, headers=headers)
+        assert b" 100 " in connection.sock.recv(100)
+
+        def finish(body: Json) -> Reply:
+            with contextlib.closing(connection):
+                connection.send(json.dumps(body).encode().ljust(100))
+                return Reply(connection.getresponse())
+        return finish
 
     def redirect(self, url: str) -> str:
         reply = self.request(url)

@@ -16,5 +16,5 @@ TEST_CASE("a token is minted for known roles only, in any case and with blanks a
 		CHECK(mint(roles) == "200");
 	}
 	CHECK(mint(R"("admin","amdin")") ==
-	      "400 unknown role 'amdin': there are admin, readonly, cluster.view and cache.NAME");
+	      "400 unknown role 'amdin': there are admin, readonly, monitor, cluster.view and cache.NAME");
 }

@@ -157,8 +157,8 @@ json::object responses_of(const Route &route, json::object &components)
 		add_error(responses, "401", "No credential, or one that is not valid");
 	if (route.access == Access::admin || (route.access == Access::user && route.method != Method::get))
 		add_error(responses, "403", "The role admin is required");
-	if (route.access == Access::view)
-		add_error(responses, "403", text("The role admin or ", cluster_view, " is required"));
+	if (const std::string_view role = role_beside_admin(route.access); !role.empty())
+		add_error(responses, "403", text("The role admin or ", role, " is required"));
 	if (route.reads != Reads::no_body)
 		add_error(responses, "413", "The body is larger than the limit");
 	add_error(responses, "default", "Any other error");
@@ -175,6 +175,8 @@ std::string_view caller_of(const Route &route)
 		return route.method == Method::get ? "any token" : "admin";
 	case Access::token:
 		return "any token";
+	case Access::clients:
+		return "admin or readonly";
 	case Access::admin:
 		return "admin";
 	case Access::view:

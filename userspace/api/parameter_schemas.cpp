@@ -30,6 +30,7 @@ constexpr Parameter query[] = {
 	{"feed", R"("schema": {"type": "array", "items": {"type": "string"}})"},
 	{"finding_type", R"("schema": {"type": "array", "items": {"type": "string", "enum": ["dns_deny", "l4_deny", "tls_deny", "icmp_deny", "auth_sso", "nat_exhausted", "admission_deny", "blocked"]}})"},
 	{"format", R"("schema": {"type": "string", "examples": ["yaml"]}, "description": "yaml returns YAML; source returns the YAML as it was written, if it was written as YAML; any other value returns JSON")"},
+	{"revoke_created", R"("schema": {"type": "boolean"}, "description": "also revoke the tokens that were created with a revoked one")"},
 	{"fresh", R"("schema": {"type": "boolean"}, "description": "include the findings of the last second, whose counts may still be 0")"},
 	{"host", R"("schema": {"type": "array", "items": {"type": "string", "examples": [".example.com"]}}, "description": "as in match.hosts")"},
 	{"hostname", R"("schema": {"type": "array", "items": {"type": "string", "format": "regex"}})"},

@@ -302,7 +302,7 @@ TEST_CASE("whoever may read may also ask; only what changes something is for adm
 	const HandlerFixture bench(add_policy_routes);
 	std::set<std::string_view> questions;
 	for (const Route &route : bench.routes)
-		if (route.access == Access::token)
+		if (route.access == Access::token || route.access == Access::clients)
 			questions.insert(route.path);
 	CHECK(questions == std::set<std::string_view>{"/api/v1/policy/diff", "/api/v1/policy/explain",
 						      "/api/v1/policy/test", "/api/v1/policy/validate"});

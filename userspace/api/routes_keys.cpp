@@ -62,7 +62,7 @@ Response retire(Identity &identity, const Call &call, state::Session &session)
 	return retired ? Response{.status = 204} : error_response(retired.error());
 }
 
-// An unknown role would silently result in a read-only token.
+// An unknown role would silently result in a token without a role.
 Result<> check_roles(const std::vector<std::string> &roles)
 {
 	for (const std::string &role : roles) {
@@ -70,7 +70,7 @@ Result<> check_roles(const std::vector<std::string> &roles)
 		if (!name.empty() && name != cluster_view && !name.starts_with(cache_role) &&
 		    !identity::parse_role(name))
 			return fail(ErrorKind::invalid_argument,
-				    text("unknown role '", role, "': there are admin, readonly, ",
+				    text("unknown role '", role, "': there are admin, readonly, monitor, ",
 					 cluster_view, " and ", cache_role, "NAME"));
 	}
 	return {};
@@ -153,7 +153,7 @@ void add_keys_routes(Routes &routes, Services &services)
 		 .reads = Reads::json_body,
 		 .placement = Placement::here, // every node has the signing key, and nothing is written
 		 .documentation = {.tag = tag,
-				   .summary = "Mint a token; without roles it is read-only",
+				   .summary = "Mint a token; without roles it reads no data about clients",
 				   .request = request_schema,
 				   .response = token_schema},
 		 .handle = [&](const Call &call) { return mint(services, call); }});

@@ -3,6 +3,7 @@
 #include "api/handling/handling.h"
 #include "api/policy_exchange.h"
 #include "api/remembered_answers.h"
+#include "base/json_fields.h"
 #include "base/printable.h"
 #include "base/address.h"
 #include "api/unreached_nodes.h"
@@ -79,7 +80,7 @@ constexpr std::string_view difference_schema = R"({"title": "PolicyDifference", 
 "opens": {"type": "integer", "description": "pairs of rules, before and now, between which packets begin to pass; 1000 with closes at most"},
 "closes": {"type": "integer", "description": "the same for packets that cease to pass"},
 "closes_everything": {"type": "boolean", "description": "the old policy allows some packets, and the new one allows none"},
-"flows": {"type": ["object", "null"], "description": "the open flows of this node; null if they are unknown", "properties": {
+"flows": {"type": ["object", "null"], "description": "the open flows of this node; null if they are unknown, or if the caller may not read data about clients", "properties": {
 "active": {"type": "integer"}, "judged": {"type": "integer", "description": "the flows that were evaluated: at most 100000, for at most one second"},
 "ending": {"type": "integer", "description": "the evaluated flows that would end"}}},
 "ending_flows": {"type": "array", "description": "up to 20 of the flows that would end", "items": {
@@ -264,6 +265,14 @@ Response compare(Services &services, const Call &call)
 Response diff(Services &services, const Call &call)
 {
 	Response response = compare(services, call);
+	// Even the number of ending flows would tell which destinations are in use.
+	if (response.status == 200 && !call.subject.is_admin() &&
+	    !call.subject.has_role(role_beside_admin(Access::clients))) {
+		json::object difference = json_fields::object_of(response.body).value_or(json::object());
+		difference["flows"] = nullptr;
+		difference["ending_flows"] = json::array();
+		response.body = json::serialize(difference);
+	}
 	if (const std::string url = services.policy_url(); !url.empty())
 		response.headers.emplace_back("X-Neuwerk-Policy-Source", printable_ascii(url));
 	return response;
@@ -377,6 +386,7 @@ void add_policy_routes(Routes &routes, Services &services)
 	     .request = question_schema,
 	     .response = explanation_schema},
 	    [](Services &all, const Call &call) { return answer(all.queries.explain(call.request.body)); });
+	routes.back().access = Access::clients; // It shows the names that clients have resolved.
 	add(Method::post, "/api/v1/policy/diff", Reads::policy_body, Placement::here,
 	    {.summary = "Compare two policies and list packets that they treat differently",
 	     .request = pair_schema,

@@ -101,7 +101,7 @@ Result<AccountFields> read_fields(const Call &call)
 	Fields fields(call.request.body);
 	fields.required("name", read.name);
 	fields.optional("description", read.description);
-	fields.required("role", role, {"readonly", "admin"});
+	fields.required("role", role, {"monitor", "readonly", "admin"});
 	NW_TRY(fields.result());
 	read.role = *identity::parse_role(role);
 	return read;
@@ -163,6 +163,7 @@ bool is_revoked_by_event(const Services &services, const TokenMeta &token)
 	identity::Subject subject;
 	subject.sub = token.service_account_id;
 	subject.token_id = token.id;
+	subject.creators = token.creators;
 	subject.issued_s = parse_time_ms(token.created_at).value_or(0) / 1000;
 	return services.is_revoked && services.is_revoked(subject);
 }
@@ -201,9 +202,10 @@ Result<identity::MintedToken> mint(Identity &identity, const Call &call, state::
 	fields.optional("name", request.name);
 	fields.optional("ttl", request.ttl);
 	fields.optional("eternal", request.eternal);
-	fields.optional("role", role, {"readonly", "admin"});
+	fields.optional("role", role, {"monitor", "readonly", "admin"});
 	NW_TRY(fields.result());
 	request.role = identity::parse_role(role);
+	request.creators = identity::creators_with(call.subject);
 	return identity.mint_token(account.id, request, session);
 }
 
@@ -276,6 +278,7 @@ void add_account_routes(Routes &routes, Identity &identity)
 		 .placement = Placement::leader,
 		 .documentation = {.tag = tag,
 				   .summary = "Disable an account and revoke its tokens; it stays listed",
+				   .query = {"revoke_created"},
 				   .success = 204},
 		 .change = [&](const Call &call, state::Session &session) {
 			 return answer(disable(identity, call, session));
@@ -315,6 +318,7 @@ void add_token_routes(Routes &routes, Services &services)
 			  .placement = Placement::leader,
 			  .documentation = {.tag = tag,
 					    .summary = "Revoke a token immediately; it stays listed",
+					    .query = {"revoke_created"},
 					    .success = 204},
 			  .change = [&](const Call &call, state::Session &session) {
 				  return answer(revoke(identity, call, session));

@@ -21,12 +21,12 @@ std::vector<Schema> all_schemas()
 		{"ServiceAccount", R"({"type": "object", "properties": {
 "id": {"type": "string", "format": "uuid"}, "name": {"type": "string"},
 "description": {"type": ["string", "null"]}, "created_at": {"type": "string", "format": "date-time"},
-"created_by": {"type": "string"}, "role": {"type": "string", "enum": ["readonly", "admin"]},
+"created_by": {"type": "string"}, "role": {"type": "string", "enum": ["monitor", "readonly", "admin"]},
 "status": {"type": "string", "enum": ["active", "disabled"]}}})"},
 		{"ServiceAccounts",
 		 R"({"type": "array", "items": {"$ref": "#/components/schemas/ServiceAccount"}})"},
 		{"ServiceAccountFields", R"({"type": "object", "properties": {
-"name": {"type": "string", "pattern": "\\S"}, "description": {"type": ["string", "null"]}, "role": {"type": "string", "enum": ["readonly", "admin"]}
+"name": {"type": "string", "pattern": "\\S"}, "description": {"type": ["string", "null"]}, "role": {"type": "string", "enum": ["monitor", "readonly", "admin"]}
 }, "required": ["name", "role"]})"},
 		{"ServiceAccountToken", R"({"type": "object", "properties": {
 "id": {"type": "string", "format": "uuid"}, "service_account_id": {"type": "string", "format": "uuid"},
@@ -34,13 +34,13 @@ std::vector<Schema> all_schemas()
 "created_by": {"type": "string"}, "expires_at": {"type": ["string", "null"], "format": "date-time"},
 "revoked_at": {"type": ["string", "null"], "format": "date-time"},
 "last_used_at": {"type": ["string", "null"], "format": "date-time", "description": "up to 60 s late"},
-"kid": {"type": "string"}, "role": {"type": "string", "enum": ["readonly", "admin"]}, "status": {"type": "string", "enum": ["active", "revoked"]}}})"},
+"kid": {"type": "string"}, "role": {"type": "string", "enum": ["monitor", "readonly", "admin"]}, "status": {"type": "string", "enum": ["active", "revoked"]}}})"},
 		{"ServiceAccountTokens",
 		 R"({"type": "array", "items": {"$ref": "#/components/schemas/ServiceAccountToken"}})"},
 		{"ServiceAccountTokenFields", R"({"type": "object", "properties": {
 "name": {"type": ["string", "null"]},
 "ttl": {"type": ["string", "null"], "pattern": "^\\s*(\\d+[smhdSMHD]?)?\\s*$", "description": "90, 30s, 15m, 12h or 7d; 90d without it"},
-"eternal": {"type": ["boolean", "null"]}, "role": {"anyOf": [{"type": "string", "enum": ["readonly", "admin"]}, {"type": "null"}]}
+"eternal": {"type": ["boolean", "null"]}, "role": {"anyOf": [{"type": "string", "enum": ["monitor", "readonly", "admin"]}, {"type": "null"}]}
 }})"},
 		{"MintedServiceAccountToken", R"({"type": "object", "properties": {
 "token": {"type": "string"}, "token_meta": {"$ref": "#/components/schemas/ServiceAccountToken"}}})"},
@@ -208,6 +208,7 @@ std::vector<Schema> all_schemas()
 "session_ttl_secs": {"type": "integer", "minimum": 1, "maximum": 2592000},
 "token_endpoint_auth_method": {"type": "string", "enum": ["auto", "client_secret_basic", "client_secret_post"]},
 "trust_unverified_email": {"type": "boolean"}, "logout_at_provider": {"type": "boolean"},
+"default_role_reads_clients": {"type": ["boolean", "null"], "description": "unless it is true, the default role readonly gives only monitor"},
 "require_role_mapping": {"type": ["boolean", "null"]}, "ca_cert_pem": {"type": ["string", "null"]},
 "scopes": {"type": "array", "items": {"type": "string"}},
 "admin_subjects": {"type": "array", "items": {"type": "string"}},
@@ -229,6 +230,7 @@ std::vector<Schema> all_schemas()
 "session_ttl_secs": {"type": ["integer", "null"], "minimum": 1, "maximum": 2592000},
 "token_endpoint_auth_method": {"anyOf": [{"type": "string", "enum": ["auto", "client_secret_basic", "client_secret_post"]}, {"type": "null"}]},
 "trust_unverified_email": {"type": ["boolean", "null"]}, "logout_at_provider": {"type": ["boolean", "null"]},
+"default_role_reads_clients": {"type": ["boolean", "null"], "description": "unless it is true, the default role readonly gives only monitor"},
 "require_role_mapping": {"type": ["boolean", "null"]}, "ca_cert_pem": {"type": ["string", "null"]},
 "scopes": {"type": ["array", "null"], "items": {"type": "string"}},
 "admin_subjects": {"type": ["array", "null"], "items": {"type": "string"}},
@@ -252,6 +254,7 @@ std::vector<Schema> all_schemas()
 "session_ttl_secs": {"type": ["integer", "null"], "minimum": 1, "maximum": 2592000},
 "token_endpoint_auth_method": {"anyOf": [{"type": "string", "enum": ["auto", "client_secret_basic", "client_secret_post"]}, {"type": "null"}]},
 "trust_unverified_email": {"type": ["boolean", "null"]}, "logout_at_provider": {"type": ["boolean", "null"]},
+"default_role_reads_clients": {"type": ["boolean", "null"], "description": "unless it is true, the default role readonly gives only monitor"},
 "require_role_mapping": {"type": ["boolean", "null"]}, "ca_cert_pem": {"type": ["string", "null"]},
 "scopes": {"type": ["array", "null"], "items": {"type": "string"}},
 "admin_subjects": {"type": ["array", "null"], "items": {"type": "string"}},

@@ -269,6 +269,7 @@ export interface ApiSchemas {
 	Readiness?: Readiness;
 	ReplayTotals?: ReplayTotals;
 	ReplayedTraffic?: ReplayedTraffic;
+	RevokedToken?: RevokedToken;
 	Rollout?: Rollout;
 	RouteTakeover?: RouteTakeover;
 	RulePage?: RulePage;
@@ -996,7 +997,16 @@ export interface EmittedEvent {
 	 * unblocked addresses of a blocked neighbour
 	 */
 	other_addresses: string[];
+	/**
+	 * the tokens that the subject has created
+	 */
+	revoked_tokens: RevokedToken[];
 	warnings: string[];
+}
+export interface RevokedToken {
+	id: string;
+	service_account_id: string;
+	name: string;
 }
 export interface Error {
 	error: string;
@@ -1341,7 +1351,7 @@ export interface ServiceAccountToken {
 	 */
 	last_used_at: string | null;
 	kid: string;
-	role: "readonly" | "admin";
+	role: "monitor" | "readonly" | "admin";
 	status: "active" | "revoked";
 }
 export interface NamedPolicy {
@@ -2679,7 +2689,7 @@ export interface PolicyDifference {
 	 */
 	closes_everything: boolean;
 	/**
-	 * the open flows of this node; null if they are unknown
+	 * the open flows of this node; null if they are unknown, or if the caller may not read data about clients
 	 */
 	flows: {
 		active: number;
@@ -3053,13 +3063,13 @@ export interface ServiceAccount {
 	description: string | null;
 	created_at: string;
 	created_by: string;
-	role: "readonly" | "admin";
+	role: "monitor" | "readonly" | "admin";
 	status: "active" | "disabled";
 }
 export interface ServiceAccountFields {
 	name: string;
 	description?: string | null;
-	role: "readonly" | "admin";
+	role: "monitor" | "readonly" | "admin";
 }
 export interface ServiceAccountTokenFields {
 	name?: string | null;
@@ -3068,13 +3078,13 @@ export interface ServiceAccountTokenFields {
 	 */
 	ttl?: string | null;
 	eternal?: boolean | null;
-	role?: ("readonly" | "admin") | null;
+	role?: ("monitor" | "readonly" | "admin") | null;
 }
 export interface Session {
 	id: string;
 	sub: string;
 	name: string;
-	role: "readonly" | "admin";
+	role: "monitor" | "readonly" | "admin";
 	method: string;
 	peer: string;
 	started: number;
@@ -3122,6 +3132,10 @@ export interface SsoProvider {
 	token_endpoint_auth_method: "auto" | "client_secret_basic" | "client_secret_post";
 	trust_unverified_email: boolean;
 	logout_at_provider: boolean;
+	/**
+	 * unless it is true, the default role readonly gives only monitor
+	 */
+	default_role_reads_clients: boolean | null;
 	require_role_mapping: boolean | null;
 	ca_cert_pem: string | null;
 	scopes: string[];
@@ -3152,6 +3166,10 @@ export interface SsoProviderCreate {
 	token_endpoint_auth_method?: ("auto" | "client_secret_basic" | "client_secret_post") | null;
 	trust_unverified_email?: boolean | null;
 	logout_at_provider?: boolean | null;
+	/**
+	 * unless it is true, the default role readonly gives only monitor
+	 */
+	default_role_reads_clients?: boolean | null;
 	require_role_mapping?: boolean | null;
 	ca_cert_pem?: string | null;
 	scopes?: string[] | null;
@@ -3188,6 +3206,10 @@ export interface SsoProviderUpdate {
 	token_endpoint_auth_method?: ("auto" | "client_secret_basic" | "client_secret_post") | null;
 	trust_unverified_email?: boolean | null;
 	logout_at_provider?: boolean | null;
+	/**
+	 * unless it is true, the default role readonly gives only monitor
+	 */
+	default_role_reads_clients?: boolean | null;
 	require_role_mapping?: boolean | null;
 	ca_cert_pem?: string | null;
 	scopes?: string[] | null;

@@ -6,9 +6,11 @@ import { Store } from "./store";
 export const user = new Store<AuthUser | null | undefined>(undefined);
 export const nodeRole = new Store<"standalone" | "member" | "data-plane" | undefined>(undefined);
 
-export const ROLE_NAMES = { readonly: "Read-only", admin: "Administrator" };
+export const ROLE_NAMES = { monitor: "Monitor (no client data)", readonly: "Read-only", admin: "Administrator" };
 
 const hasRole = (role: string) => user.value?.roles.includes(role) ?? false;
 export const isAdmin = () => hasRole("admin");
+export const mayViewClients = () => isAdmin() || hasRole("readonly");
+export const ownRole = () => (isAdmin() ? "admin" : mayViewClients() ? "readonly" : "monitor");
 export const mayViewCluster = () => isAdmin() || hasRole("cluster.view");
 export const mayWritePolicy = () => isAdmin() && nodeRole.value !== "data-plane";

@@ -3,7 +3,7 @@ import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
 import { type ApiError, get } from "../lib/api";
 import { useLoad } from "../lib/resource";
 import { navigate, useUrl } from "../lib/router";
-import { isAdmin, mayViewCluster, nodeRole } from "../lib/session";
+import { isAdmin, mayViewClients, mayViewCluster, nodeRole } from "../lib/session";
 import { useStore } from "../lib/store";
 import { Overview } from "../pages/overview/overview";
 import { PolicyBanner } from "../pages/policy/status";
@@ -79,6 +79,24 @@ const NotFound = () => (
 	</Page>
 );
 
+const isWithheld = (page: PageItem) => page.section === "Traffic" && !mayViewClients();
+
+const Withheld = ({ title }: PageItem) => (
+	<Page title={title}>
+		<div class="card">
+			<Empty icon="lock" title="Your role sees no data about clients">
+				An administrator can give you the role Read-only.
+			</Empty>
+		</div>
+	</Page>
+);
+
+function Content({ page }: { page?: PageItem }) {
+	if (!page) return <NotFound />;
+	if (isWithheld(page)) return <Withheld {...page} />;
+	return page.name ? <LaterPage name={page.name} /> : <Overview />;
+}
+
 /** Keeps the menu usable if a page fails. */
 function ErrorBoundary({ children }: Parent) {
 	const [error, reset] = useErrorBoundary(reportError);
@@ -117,7 +135,7 @@ export function Shell() {
 	return (
 		<div class="shell">
 			<Sidebar
-				items={PAGES.filter(
+				items={PAGES.filter((item) => !isWithheld(item)).filter(
 					({ name }) => (name !== "ClusterInfo" || showsCluster) && (name !== "Changes" || isAdmin()),
 				)}
 				current={page}
@@ -125,7 +143,7 @@ export function Shell() {
 			<main ref={main} id="content" class="stack" tabIndex={-1}>
 				<PolicyBanner />
 				<ErrorBoundary key={page?.path}>
-					{!page ? <NotFound /> : page.name ? <LaterPage name={page.name} /> : <Overview />}
+					<Content page={page} />
 				</ErrorBoundary>
 				<Toast />
 			</main>

@@ -3,7 +3,7 @@ import { Fragment } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { request } from "../lib/api";
 import { useUrl } from "../lib/router";
-import { isAdmin, ROLE_NAMES, user } from "../lib/session";
+import { ownRole, ROLE_NAMES, user } from "../lib/session";
 import { toggleTheme } from "../lib/theme";
 import { draft } from "../pages/policy/draft";
 import { Icon, type IconName, Logo } from "../ui/icon";
@@ -68,7 +68,7 @@ export function Sidebar({ items, current }: { items: MenuItem[]; current?: MenuI
 			<div class="account">
 				<div class="truncate" title={user.value?.sub}>
 					<strong>{user.value?.sa_id ? <UserName subject={user.value.sa_id} /> : displayName()}</strong>
-					<p class="muted small">{ROLE_NAMES[isAdmin() ? "admin" : "readonly"]}</p>
+					<p class="muted small">{ROLE_NAMES[ownRole()]}</p>
 				</div>
 				<button type="button" class="quiet" aria-label="Switch theme" title="Switch theme" onClick={toggleTheme}>
 					<Icon name="theme" />

@@ -249,9 +249,9 @@ std::optional<Response> Router::authorise(const Match &match, const Head &head,
 		return error_response(found.error());
 	}
 	subject = std::move(*found);
-	const bool only_asks = match.route && match.route->access == Access::token;
-	const bool needs_admin = (writes(head.method_name) && !only_asks) ||
-				 (match.route && match.route->access == Access::admin);
+	const Access access = match.route ? match.route->access : Access::user;
+	const bool only_asks = access == Access::token || access == Access::clients;
+	const bool needs_admin = (writes(head.method_name) && !only_asks) || access == Access::admin;
 	if (needs_admin && !subject.is_admin()) {
 		if (options_.on_auth && writes(head.method_name))
 			options_.on_auth({"deny", "insufficient_role", &head.request, &subject});
@@ -259,10 +259,10 @@ std::optional<Response> Router::authorise(const Match &match, const Head &head,
 			report("deny", "insufficient_role");
 		return error_response(403, "admin role required");
 	}
-	if (match.route && match.route->access == Access::view && !subject.is_admin() &&
-	    !subject.has_role(cluster_view)) {
+	const std::string_view role = role_beside_admin(access);
+	if (!role.empty() && !subject.is_admin() && !subject.has_role(role)) {
 		report("deny", "insufficient_role");
-		return error_response(403, text("role admin or ", cluster_view, " required"));
+		return error_response(403, text("role admin or ", role, " required"));
 	}
 	report("allow", "valid_token");
 	return std::nullopt;

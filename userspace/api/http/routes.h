@@ -14,16 +14,25 @@ class Session;
 namespace neuwerk::api {
 
 enum class Access {
-	open,  // no authentication
-	user,  // any valid token for GET and HEAD; role admin for everything else
-	token, // any valid token, whatever the method: for read-only queries that need a body
-	admin, // role admin, whatever the method
-	view,  // role admin or cluster.view
-	local, // the Unix socket only: 404 elsewhere
+	open,    // no authentication
+	user,    // any valid token for GET and HEAD; role admin for everything else
+	token,   // any valid token, whatever the method: for read-only queries that need a body
+	clients, // role admin or readonly, whatever the method: for reading data about clients
+	admin,   // role admin, whatever the method
+	view,    // role admin or cluster.view
+	local,   // the Unix socket only: 404 elsewhere
 };
 
 inline constexpr std::string_view cluster_view = "cluster.view";
 inline constexpr std::string_view cache_role = "cache."; // followed by the name of a cache
+
+// Returns "" unless the access is for administrators and one other role.
+[[nodiscard]] constexpr std::string_view role_beside_admin(Access access)
+{
+	if (access == Access::clients)
+		return "readonly";
+	return access == Access::view ? cluster_view : "";
+}
 
 // Selects the cluster member that answers. This node answers every GET with ?consistency=local.
 enum class Placement {

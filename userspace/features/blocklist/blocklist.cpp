@@ -73,7 +73,7 @@ Blocklist::Blocklist(Context &context, AddressSets &sets, ClusterNode &cluster, 
 	       std::bind_front(&Blocklist::exemptions, this),
 	       std::bind_front(&BlockedHosts::widened, hosts_.get()))
 {
-	const auto share = std::bind_front(&Blocklist::share_with_cluster, this);
+	const auto share = [this](const EventRequest &, EmittedEvent &event) { share_with_cluster(event); };
 	fabric.events().add_topics({{.name = topic::block,
 				     .check = std::bind_front(&Blocklist::check_block, this),
 				     .on_emitted = share},

@@ -160,7 +160,7 @@ void add_dns_routes(api::Routes &routes, const NameLookup &lookup, AddressSets &
 		documentation.tag = "Diagnostics";
 		routes.push_back({.method = api::Method::get,
 				  .path = path,
-				  .access = api::Access::user,
+				  .access = api::Access::clients,
 				  .reads = api::Reads::no_body,
 				  .documentation = std::move(documentation),
 				  .handle = [answer](const api::Call &call) {

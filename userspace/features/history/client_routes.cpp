@@ -162,7 +162,7 @@ void add_client_routes(api::Routes &routes, api::Services &services, const Clien
 				body ? api::Response{.body = json::serialize(*body)}
 				     : api::error_response(body.error()));
 		};
-		routes.push_back({api::Method::get, path, api::Access::user, api::Reads::no_body,
+		routes.push_back({api::Method::get, path, api::Access::clients, api::Reads::no_body,
 				  api::Placement::here, about, handle});
 	};
 	add("/api/v1/clients", list_clients,

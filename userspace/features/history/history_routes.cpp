@@ -123,7 +123,7 @@ void add_history_routes(api::Routes &routes, api::Services &services, HistoryVie
 	routes.push_back(
 		{.method = api::Method::get,
 		 .path = "/api/v1/history",
-		 .access = api::Access::user,
+		 .access = api::Access::clients,
 		 .reads = api::Reads::no_body,
 		 .documentation = {.tag = "Diagnostics",
 				   .summary = "Search the connections, DNS queries and requests of all "
@@ -135,7 +135,7 @@ void add_history_routes(api::Routes &routes, api::Services &services, HistoryVie
 		 .handle = std::bind_front(search_history, std::ref(services), std::ref(views), max_age_ms)});
 	routes.push_back({.method = api::Method::get,
 			  .path = own_history_path,
-			  .access = api::Access::user,
+			  .access = api::Access::clients,
 			  .reads = api::Reads::no_body,
 			  .documentation = {.tag = "Diagnostics",
 					    .summary = "Internal: query the history of this member",

@@ -20,7 +20,7 @@ constexpr std::int64_t link_session_s = 28'800;
 constexpr std::size_t link_user_limit_bytes = 128, link_request_limit_bytes = 1024;
 
 constexpr std::string_view link_request_schema = R"({"type": "object", "properties": {
-"user": {"type": ["string", "null"]}, "role": {"type": "string", "enum": ["admin", "readonly"]},
+"user": {"type": ["string", "null"]}, "role": {"type": "string", "enum": ["admin", "readonly", "monitor"]},
 "base_url": {"type": ["string", "null"]}, "first_login": {"type": ["boolean", "null"]}
 }})";
 constexpr std::string_view link_schema = R"({"type": "object", "properties": {
@@ -110,7 +110,7 @@ api::Response LinkLogin::create(api::Services &services, const api::Call &call)
 	std::optional<std::string> given_url;
 	api::Fields fields(call.request.body);
 	fields.optional("user", link.user);
-	fields.optional("role", link.role, {"admin", "readonly"});
+	fields.optional("role", link.role, {"admin", "readonly", "monitor"});
 	fields.optional("first_login", link.is_for_first_login);
 	fields.optional("base_url", given_url);
 	const auto base_url = fields.result().and_then(

@@ -16,6 +16,7 @@ public:
 
 	[[nodiscard]] Result<> start(Phase phase) override;
 	void add_routes(api::Routes &routes, api::Services &services) override;
+	void add_checks(Checks &checks) const override;
 	void add_metrics(MetricsPage &page) const override;
 
 private:

@@ -142,7 +142,7 @@ void Replay::add_routes(api::Routes &routes, api::Services &services)
 {
 	routes.push_back({.method = api::Method::post,
 			  .path = "/api/v1/policy/replay",
-			  .access = api::Access::token,
+			  .access = api::Access::clients,
 			  .reads = api::Reads::policy_body,
 			  .documentation = {.tag = "Policies",
 					    .summary = "List the stored traffic of all nodes that a document "

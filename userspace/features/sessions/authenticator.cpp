@@ -136,13 +136,23 @@ Result<> Authenticator::admit(const identity::Subject &subject) const
 	const std::int64_t token_now_ms = token_now_ms_(), now_ms = log_.now_ms();
 	const std::int64_t lead_ms = std::max<std::int64_t>(token_now_ms - now_ms, 0);
 	return log_.read([&](const Restrictions &all) -> Result<> {
-		if (all.find_active(topic::token, subject.token_id, std::min(now_ms, token_now_ms)))
+		const auto is_revoked = [&](const std::string &id) {
+			return all.find_active(topic::token, id, std::min(now_ms, token_now_ms)) != nullptr;
+		};
+		const auto is_disabled = [&](const std::string &sub, std::int64_t issued_s) {
+			const Restriction *user = all.find_active(topic::user, sub, now_ms);
+			return user && issued_s <= (start_of(*user, now_ms) + lead_ms) / 1000;
+		};
+		if (is_revoked(subject.token_id))
 			return fail(ErrorKind::unauthenticated, "token revoked");
-		for (const std::string &sub :
-		     {subject.sub, std::string(identity::provider_subject_of(subject.sub))})
-			if (const Restriction *user = all.find_active(topic::user, sub, now_ms);
-			    user && subject.issued_s <= (start_of(*user, now_ms) + lead_ms) / 1000)
-				return fail(ErrorKind::unauthenticated, "user disabled");
+		if (is_disabled(subject.sub, subject.issued_s) ||
+		    is_disabled(std::string(identity::provider_subject_of(subject.sub)), subject.issued_s))
+			return fail(ErrorKind::unauthenticated, "user disabled");
+		for (const identity::Creator &each : subject.creators)
+			if (is_revoked(created_with(each.token_id)) ||
+			    is_disabled(created_with(each.sub), each.issued_s) ||
+			    is_disabled(created_with(identity::provider_subject_of(each.sub)), each.issued_s))
+				return fail(ErrorKind::unauthenticated, "token revoked");
 		return {};
 	});
 }

@@ -11,6 +11,13 @@ inline constexpr std::string_view user = "user.disabled";      // It revokes all
 inline constexpr std::string_view session = "session.revoked"; // The subject is the key in the session map.
 } // namespace topic
 
+// A revocation of this subject, in either topic, revokes the tokens that were created with those of
+// `subject`. It also covers a token that is created at the same moment, or on a member that is cut off.
+[[nodiscard]] inline std::string created_with(std::string_view subject)
+{
+	return "created-with:" + std::string(subject);
+}
+
 inline constexpr std::int64_t token_skew_s = 120; // exceeds the leeway of a token's expiry
 
 inline constexpr RestrictionKind token_kind{.topic = topic::token};

@@ -1,14 +1,16 @@
 // Registers the revocation topics, and announces the tokens that the store has revoked.
 #include "features/sessions/sessions.h"
 
+#include "api/handling/handling.h"
 #include "api/handling/services.h"
 #include "base/json_fields.h"
+#include "base/printable.h"
 #include "base/spelling.h"
 #include "base/text.h"
 #include "controller/modes/raft/cluster_node.h"
 #include "controller/component/context.h"
-#include "features/sessions/created_tokens.h"
 #include "features/sessions/unknown_subjects.h"
+#include "store/identity/token.h"
 #include "store/records/records.h"
 
 namespace neuwerk::daemon {
@@ -62,17 +64,22 @@ Sessions::Sessions(Context &context, ClusterNode &cluster, FabricNode &fabric)
 	const auto check_user = [this](const EventRequest &request, EmittedEvent &event) {
 		if (!request.is_subject_verified)
 			event.warnings = unknown_user_warnings(cluster_.store(), request.subject);
-		std::ranges::move(
-			created_token_warnings(cluster_.store(), request.subject, context_.now_ms()),
-			std::back_inserter(event.warnings));
 		return Result<>();
 	};
-	fabric.events().add_topics({{.name = topic::token,
-				     .prepare = std::bind_front(&Sessions::replace_token_by_id, this),
-				     .check = check_token,
-				     .on_local = commit},
-				    {.name = topic::user, .check = check_user, .on_local = commit},
-				    {.name = topic::session, .is_internal = true}});
+	const auto end_created = [this](const EventRequest &request, EmittedEvent &event) {
+		const std::string &subject = event.restriction.subject;
+		end_created_tokens(request.topic == topic::user ? TokenOrigin{"", subject}
+								: TokenOrigin{subject, request.token_owner},
+				   request, event);
+	};
+	fabric.events().add_topics(
+		{{.name = topic::token,
+		  .prepare = std::bind_front(&Sessions::replace_token_by_id, this),
+		  .check = check_token,
+		  .on_local = commit,
+		  .on_emitted = end_created},
+		 {.name = topic::user, .check = check_user, .on_local = commit, .on_emitted = end_created},
+		 {.name = topic::session, .is_internal = true}});
 	fabric.router().set_locator(
 		{context.config.gossip.session_fabric,
 		 std::bind_front(&Authenticator::owner_of_missing_session, &authenticator_),
@@ -109,9 +116,12 @@ void Sessions::add_routes(api::Routes &routes, api::Services &services)
 
 void Sessions::report_delivery(api::Routes &routes)
 {
-	for (api::Route &route : routes)
+	for (api::Route &route : routes) {
+		if (std::ranges::count(route.documentation.query, "revoke_created") != 0)
+			add_created_tokens(route);
 		if (can_end_tokens(route))
 			add_delivery(route, authenticator_.peer_tokens());
+	}
 }
 
 Result<identity::Subject> Sessions::authenticate(const identity::Credentials &credentials)
@@ -132,12 +142,22 @@ Result<> Sessions::replace_token_by_id(EventRequest &request)
 	if (request.subject.find('.') == std::string::npos)
 		return {};
 	const auto subject = authenticator_.check_token(cluster_.identity(), trimmed(request.subject));
-	if (!subject)
+	// A token that is refused, for example because it has expired, may have created some that are not.
+	const auto claims =
+		identity::parse_token(trimmed(request.subject)).value_or(identity::Token()).claims;
+	const auto has_created = [&] {
+		const auto found = find_created_tokens(cluster_.store(), {claims.token_id, claims.subject},
+						       context_.now_ms());
+		return found && !claims.token_id.empty() &&
+		       !(found->certain.empty() && found->possible.empty());
+	};
+	if (!subject && !has_created())
 		return fail(ErrorKind::invalid_argument,
 			    text("subject: this node refuses that token already: ", subject.error().what));
-	request.subject = subject->token_id;
+	request.subject = claims.token_id;
+	request.token_owner = claims.subject;
 	request.is_subject_verified = true;
-	if (subject->expires_s && !request.ttl_s)
+	if (subject && subject->expires_s && !request.ttl_s)
 		request.ttl_s = *subject->expires_s -
 				std::min(context_.now_ms(), fabric_.event_log().now_ms()) / 1000 +
 				token_skew_s;
@@ -156,6 +176,82 @@ void Sessions::await_commit(EmittedEvent &event)
 		event.warnings.emplace_back(
 			"the cluster has not committed the revocation, so it applies only to "
 			"this node for now: check `neuwerkctl cluster info`");
+}
+
+// The revocation of each known token also reaches the nodes that have no records, or an older release.
+Result<> Sessions::revoke_created(const TokenOrigin &origin, const EventRequest &request, EmittedEvent &event)
+{
+	const bool is_user = origin.token_id.empty();
+	const auto broadcast = [&](std::string_view topic_name, std::string subject, std::int64_t until_ms) {
+		return fabric_.events().broadcast(
+			{{std::string(topic_name), std::move(subject), 0, fabric_.event_log().now_ms(),
+			  until_ms, event.restriction.by, request.payload}},
+			request.fabric);
+	};
+	const std::int64_t until_ms = is_user ? event.restriction.until_ms : never_ms;
+	EmittedEvent last = NW_TRY(broadcast(is_user ? topic::user : topic::token,
+					     created_with(is_user ? origin.sub : origin.token_id), until_ms));
+	const auto found = NW_TRY(find_created_tokens(cluster_.store(), origin, context_.now_ms()));
+	for (const identity::TokenMeta &token : found.certain) {
+		if (token.creators.size() ==
+		    identity::creator_limit_count) // Its own tokens do not name the origin.
+			NW_TRY(broadcast(topic::token, created_with(token.id), until_ms));
+		last = NW_TRY(broadcast(topic::token, token.id, until_ms));
+		event.revoked_tokens.push_back({token.id, token.service_account_id, token.name.value_or("")});
+	}
+	// The revocation of the origin has already reported a cluster or a fabric that does not answer.
+	if (event.has_reached_peer)
+		fabric_.events().await_delivery(last);
+	std::ranges::move(fabric_.event_log().flush(), std::back_inserter(last.warnings));
+	if (event.is_committed)
+		await_commit(last);
+	for (std::string &warning : last.warnings)
+		if (std::ranges::count(event.warnings, warning) == 0)
+			event.warnings.push_back(std::move(warning));
+	return {};
+}
+
+void Sessions::end_created_tokens(const TokenOrigin &origin, const EventRequest &request, EmittedEvent &event)
+{
+	const auto revoked =
+		request.keeps_created_tokens ? Result<>() : revoke_created(origin, request, event);
+	const auto found = revoked.and_then(
+		[&] { return find_created_tokens(cluster_.store(), origin, context_.now_ms()); });
+	if (!found)
+		return event.warnings.push_back("the tokens that it has created may stay valid: " +
+						found.error().what);
+	if (request.keeps_created_tokens)
+		std::ranges::move(kept_token_warnings(found->certain, "the created"),
+				  std::back_inserter(event.warnings));
+	std::ranges::move(kept_token_warnings(found->possible, "the possibly created"),
+			  std::back_inserter(event.warnings));
+}
+
+// The route revokes the record of one token, or those of an account.
+void Sessions::add_created_tokens(api::Route &route)
+{
+	route.handle = [this, handle = std::move(route.handle)](const api::Call &call) {
+		const std::string choice = call.query_value("revoke_created").value_or("false");
+		if (choice != "true" && choice != "false")
+			return api::error_response(400, "revoke_created must be true or false");
+		api::Response response = handle(call);
+		if (response.status >= 300)
+			return response;
+		const auto id = [&](std::size_t at) {
+			return at < call.parameters.size() ? api::parse_uuid(call.parameters[at]).value_or("")
+							   : "";
+		};
+		EmittedEvent event{.restriction = {.by = printable(call.subject.sub)},
+				   .is_committed = !fabric_.has_any(),
+				   .has_reached_peer = fabric_.has_any()};
+		end_created_tokens({id(1), id(0)}, {.keeps_created_tokens = choice == "false"}, event);
+		if (!event.revoked_tokens.empty())
+			event.warnings.push_back(
+				text("created tokens that are revoked too: ", event.revoked_tokens.size()));
+		for (const std::string &warning : event.warnings)
+			response.headers.emplace_back("X-Neuwerk-Warning", printable_ascii(warning));
+		return response;
+	};
 }
 
 // Runs on the store's thread. The events reach the members of the fabric that Raft does not reach.

@@ -3,6 +3,7 @@
 
 #include "controller/modes/fabric/fabric_node.h"
 #include "features/sessions/authenticator.h"
+#include "features/sessions/created_tokens.h"
 #include "features/sessions/revocations.h"
 
 namespace neuwerk::daemon {
@@ -17,7 +18,7 @@ public:
 	void stop() override;
 	void add_routes(api::Routes &routes, api::Services &services) override; // also sets is_revoked
 	// Takes all routes. Those that can end a token then send that change to the other members before they
-	// answer.
+	// answer, and deal with the tokens that it has created.
 	void report_delivery(api::Routes &routes);
 
 	// Safe from every thread after the phase `connect`.
@@ -33,6 +34,10 @@ public:
 private:
 	[[nodiscard]] Result<> replace_token_by_id(EventRequest &request);
 	void await_commit(EmittedEvent &event);
+	void end_created_tokens(const TokenOrigin &origin, const EventRequest &request, EmittedEvent &event);
+	[[nodiscard]] Result<> revoke_created(const TokenOrigin &origin, const EventRequest &request,
+					      EmittedEvent &event);
+	void add_created_tokens(api::Route &route);
 	void announce_revoked(const std::vector<state::Change> &tokens);
 
 	Context &context_;

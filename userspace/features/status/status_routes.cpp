@@ -198,7 +198,7 @@ void add_numbers(Routes &routes, Services &services, Reports &reports)
 			     about("List SNAT addresses and their flow counts", "#Nat"),
 			     [&](const Call &) { return as_json(reports.nat()); }));
 	routes.push_back(
-		get("/api/v1/flows", Access::user,
+		get("/api/v1/flows", Access::clients,
 		    about("List active flows; limit defaults to 10000, maximum 100000; address and port "
 			  "match either end; repeated parameters are ORed; rule is group or group/rule",
 			  "#Flows", {"address", "port", "proto", "state", "rule", "limit"}),
@@ -210,23 +210,22 @@ void add_observations(Routes &routes, Services &services, Reports &reports)
 	const std::vector<std::string_view> finding_keys = {
 		"policy_id", "finding_type", "source_group", "since",    "until",
 		"limit",     "src_cidr",     "host",         "dst_port", "fresh"};
-	const auto add = [&](std::string_view path, bool is_of_all, const Documentation &documentation,
-			     auto handle) {
-		routes.push_back(
-			get(path, Access::user, documentation, [&, handle, is_of_all](const Call &call) {
-				return handle(services, reports, call, is_of_all);
-			}));
+	const auto add = [&](std::string_view path, Access access, bool is_of_all,
+			     const Documentation &documentation, auto handle) {
+		routes.push_back(get(path, access, documentation, [&, handle, is_of_all](const Call &call) {
+			return handle(services, reports, call, is_of_all);
+		}));
 		routes.back().placement = is_of_all ? Placement::leader : Placement::here;
 	};
 	const Documentation findings =
 		about("List denied and audited traffic by destination; repeated parameters are ORed",
 		      "#AuditFindings", finding_keys);
-	add("/api/v1/audit/findings", true, findings, audit_findings);
-	add("/api/v1/audit/findings/local", false, findings, audit_findings);
+	add("/api/v1/audit/findings", Access::clients, true, findings, audit_findings);
+	add("/api/v1/audit/findings/local", Access::clients, false, findings, audit_findings);
 	const Documentation telemetry = about(
 		"Get hits per source group for the last 24 hours and the 24 before", "#PolicyTelemetry");
-	add("/api/v1/policy/telemetry", true, telemetry, policy_telemetry);
-	add("/api/v1/policy/telemetry/local", false, telemetry, policy_telemetry);
+	add("/api/v1/policy/telemetry", Access::user, true, telemetry, policy_telemetry);
+	add("/api/v1/policy/telemetry/local", Access::user, false, telemetry, policy_telemetry);
 }
 
 void add_streams(Routes &routes, Services &services, Reports &reports)
@@ -240,13 +239,12 @@ void add_streams(Routes &routes, Services &services, Reports &reports)
 		return state ? other_members(*state) : std::vector<std::string>{};
 	})
 					     : nullptr;
-	routes.push_back(
-		get("/api/v1/wiretap/stream", Access::user, std::move(flows), [&, merger](const Call &call) {
-			return wiretap(services, reports, call, merger.get());
-		}));
+	routes.push_back(get(
+		"/api/v1/wiretap/stream", Access::clients, std::move(flows),
+		[&, merger](const Call &call) { return wiretap(services, reports, call, merger.get()); }));
 	Documentation events = about("Stream all dataplane events as server-sent events", "");
 	events.response_type = "text/event-stream";
-	routes.push_back(get("/api/v1/events", Access::user, std::move(events),
+	routes.push_back(get("/api/v1/events", Access::clients, std::move(events),
 			     [&](const Call &) { return as_stream(reports.events()); }));
 }
 

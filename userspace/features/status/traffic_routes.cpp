@@ -191,28 +191,29 @@ Result<ClusterRuleCounts> cluster_rule_counts(api::Services &services, const api
 
 void add_traffic_routes(api::Routes &routes, api::Services &services, TrafficRecorder &recorder)
 {
-	const auto add = [&](std::string_view path, auto handle, api::Documentation documentation) {
+	const auto add = [&](std::string_view path, api::Access access, auto handle,
+			     api::Documentation documentation) {
 		documentation.tag = "Diagnostics";
 		routes.push_back({.method = api::Method::get,
 				  .path = path,
-				  .access = api::Access::user,
+				  .access = access,
 				  .reads = api::Reads::no_body,
 				  .documentation = std::move(documentation),
 				  .handle = std::bind_front(handle, std::ref(services), std::ref(recorder))});
 	};
-	add("/api/v1/traffic/history", traffic_history,
+	add("/api/v1/traffic/history", api::Access::user, traffic_history,
 	    {.summary = "Get recent packet counts by verdict",
 	     .response = traffic_history_schema,
 	     .query = {"range", "since"}});
-	add("/api/v1/traffic/denied", top_denied,
+	add("/api/v1/traffic/denied", api::Access::clients, top_denied,
 	    {.summary = "List the most denied destinations and clients",
 	     .response = top_denied_schema,
 	     .query = {"range", "limit"}});
-	add("/api/v1/dns/queries", dns_queries,
+	add("/api/v1/dns/queries", api::Access::clients, dns_queries,
 	    {.summary = "List the latest DNS queries, and record them for another minute",
 	     .response = dns_queries_schema,
 	     .query = {"client", "name", "limit"}});
-	add(rule_hits_path, local_rule_hits,
+	add(rule_hits_path, api::Access::user, local_rule_hits,
 	    {.summary = "Internal: get the rule hits of this member",
 	     .response = rule_hits_schema,
 	     .query = {"open_flows"}});

@@ -101,7 +101,7 @@ void add_findings_routes(Routes &routes, Services &services, const ThreatSource 
 		routes.push_back(
 			{.method = Method::get,
 			 .path = is_of_all ? "/api/v1/threats/findings" : "/api/v1/threats/findings/local",
-			 .access = Access::user,
+			 .access = Access::clients,
 			 .reads = Reads::no_body,
 			 .placement = is_of_all ? Placement::leader : Placement::here,
 			 .documentation = {.tag = "Threats",

@@ -18,9 +18,17 @@ namespace {
 
 // clang-format off
 constexpr std::string_view sessions_schema = R"({"type": "array", "items": {"title": "Session", "type": "object", "properties": {
-"id": {"type": "string"}, "sub": {"type": "string"}, "name": {"type": "string"}, "role": {"type": "string", "enum": ["readonly", "admin"]},
+"id": {"type": "string"}, "sub": {"type": "string"}, "name": {"type": "string"}, "role": {"type": "string", "enum": ["monitor", "readonly", "admin"]},
 "method": {"type": "string"}, "peer": {"type": "string"}, "started": {"type": "integer"}, "expires": {"type": "integer"}}}})";
 // clang-format on
+
+std::string_view highest_role(const identity::Subject &subject)
+{
+	for (const std::string_view role : {"admin", "readonly"})
+		if (subject.has_role(role))
+			return role;
+	return "monitor";
+}
 
 api::Response with_warnings(api::Response response, const Result<EmittedEvent> &event)
 {
@@ -71,7 +79,7 @@ void Users::on_login(const identity::Subject &subject, const std::string &peer)
 		return;
 	save(key,
 	     json::serialize(json::object{{"sub", subject.sub},
-					  {"role", subject.is_admin() ? "admin" : "readonly"},
+					  {"role", highest_role(subject)},
 					  {"method", subject.has_role(session_role)
 							     ? subject.sub.substr(0, subject.sub.find(':'))
 							     : "token"},
@@ -144,7 +152,8 @@ api::Response Users::end_session(const state::Store &store, const api::Call &cal
 			     .subject = id,
 			     .actor = call.subject.sub,
 			     .peer = call.request.peer,
-			     .is_subject_verified = true};
+			     .is_subject_verified = true,
+			     .keeps_created_tokens = true};
 	if (fields.text("method") != "token")
 		request.ttl_s = records::sso_session_ttl_max_s + token_skew_s;
 	return with_warnings({.status = 204}, fabric_.events().emit(std::move(request)));
@@ -164,7 +173,8 @@ api::Response Users::end_provider_sessions(const api::Call &call, api::Response 
 			 .subject = text("sso:", api::parse_uuid(call.parameters.at(0)).value_or(""), ':'),
 			 .actor = call.subject.sub,
 			 .peer = call.request.peer,
-			 .is_subject_verified = true}));
+			 .is_subject_verified = true,
+			 .keeps_created_tokens = true}));
 }
 
 void Users::watch_requests(api::Routes &routes, const api::Authenticate &authenticate)

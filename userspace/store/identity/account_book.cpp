@@ -6,6 +6,7 @@
 #include "base/timestamps.h"
 #include "store/identity/record_access.h"
 #include "store/records/records.h"
+#include "store/state/feature_level.h"
 
 #include <algorithm>
 #include <iterator>
@@ -54,6 +55,16 @@ Result<std::optional<AccountRecord>> AccountBook::find_account(std::string_view 
 	return find<AccountRecord>(store_, account_key(id), account_of);
 }
 
+// An older member would take such a record for a damaged one.
+Result<> AccountBook::check_storable(Role role) const
+{
+	if (role == Role::monitor && !state::all_members_know(store_, monitor_feature_level))
+		return fail(ErrorKind::invalid_argument,
+			    text("the role monitor needs feature level ", monitor_feature_level,
+				 ": upgrade the remaining members first"));
+	return {};
+}
+
 // Above everything that is there, and above what others are just adding.
 std::int64_t AccountBook::next_sequence(const Room &room)
 {
@@ -84,6 +95,7 @@ Result<Account> AccountBook::create(const AccountFields &fields, state::Session 
 	auto kept = normalised(fields);
 	if (!kept)
 		return tl::unexpected(std::move(kept.error()));
+	NW_TRY(check_storable(kept->role));
 	auto room = room_for_account(session);
 	if (!room)
 		return tl::unexpected(std::move(room.error()));
@@ -104,6 +116,7 @@ Result<Account> AccountBook::update(const std::string &id, const AccountFields &
 	auto kept = normalised(fields);
 	if (!kept)
 		return tl::unexpected(std::move(kept.error()));
+	NW_TRY(check_storable(kept->role));
 	const TurnsByName::Turn turn(rewriting_, id);
 	const std::string key = account_key(id);
 	return state::optimistically(text("service account ", id), [&]() -> Result<std::optional<Account>> {

@@ -45,6 +45,7 @@ private:
 	[[nodiscard]] static Result<Room> room_for_account(const state::Session &session);
 	[[nodiscard]] Result<Room> room_for_token(const state::Session &session) const;
 	[[nodiscard]] std::int64_t next_sequence(const Room &room);
+	[[nodiscard]] Result<> check_storable(Role role) const;
 
 	state::Store &store_;
 	WallClock now_ms_;

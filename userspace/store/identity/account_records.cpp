@@ -7,6 +7,7 @@
 
 #include <boost/json/monotonic_resource.hpp>
 
+#include <algorithm>
 #include <array>
 
 namespace neuwerk::identity {
@@ -25,20 +26,40 @@ tl::unexpected<Error> damaged(const state::Record &record)
 		    text("record ", record.key, ": damaged: it is not what this program writes"));
 }
 
+constexpr std::array<std::string_view, 3> role_names{"monitor", "readonly", "admin"};
+
+Creators creators_in(const json::object &token)
+{
+	Creators creators;
+	if (const json::value *list = member(token, "created_with"); list && list->is_array())
+		for (const json::value &each : list->get_array())
+			if (const json::object *fields = each.if_object())
+				creators.push_back({text_member(*fields, "sub").value_or(""),
+						    text_member(*fields, "jti").value_or(""),
+						    integer_member(*fields, "iat").value_or(0)});
+	return creators;
+}
+
+json::array json_of(const Creators &creators)
+{
+	json::array list;
+	for (const Creator &each : creators)
+		list.push_back({{"sub", each.sub}, {"jti", each.token_id}, {"iat", each.issued_s}});
+	return list;
+}
+
 } // namespace
 
 std::string_view name(Role role)
 {
-	return role == Role::admin ? "admin" : "readonly";
+	return role_names.at(static_cast<std::size_t>(role));
 }
 
 std::optional<Role> parse_role(std::string_view text)
 {
-	if (text == "admin")
-		return Role::admin;
-	if (text == "readonly")
-		return Role::readonly;
-	return std::nullopt;
+	const auto *found = std::ranges::find(role_names, text);
+	return found == role_names.end() ? std::nullopt
+					 : std::optional(static_cast<Role>(found - role_names.begin()));
 }
 
 Result<AccountRecord> account_of(const state::Record &record)
@@ -89,7 +110,8 @@ Result<TokenRecord> token_of(const state::Record &record)
 		       text_member(*object, "revoked_at"),
 		       std::nullopt,
 		       *kid,
-		       *role};
+		       *role,
+		       creators_in(*object)};
 	if (status != "active" && !meta.revoked_at)
 		meta.revoked_at = *created_at; // revoked without a time still counts as revoked
 	return TokenRecord{std::move(meta), integer_member(*object, "expires_s"),
@@ -118,6 +140,7 @@ std::string to_json(const TokenRecord &record)
 			     {"name", value_of(meta.name)},
 			     {"created_at", meta.created_at},
 			     {"created_by", meta.created_by},
+			     {"created_with", json_of(meta.creators)},
 			     {"expires_at", value_of(meta.expires_at)},
 			     {"expires_s", record.expires_s ? json::value(*record.expires_s) : json::value()},
 			     {"revoked_at", value_of(meta.revoked_at)},

@@ -55,6 +55,16 @@ bool Subject::is_admin() const
 	return has_role("admin");
 }
 
+Creators creators_with(const Subject &caller)
+{
+	if (caller.token_id.empty())
+		return {};
+	Creators all = caller.creators;
+	all.insert(all.begin(), {caller.sub, caller.token_id, caller.issued_s});
+	all.resize(std::min(all.size(), creator_limit_count));
+	return all;
+}
+
 Result<std::string_view> presented_token(const Credentials &credentials)
 {
 	if (credentials.authorization)

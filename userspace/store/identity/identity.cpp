@@ -56,7 +56,7 @@ Result<Draft> draft_of(const TokenRequest &request, const Account &account, cons
 	if (!expires_s)
 		return tl::unexpected(expires_s.error());
 	const Role role = request.role.value_or(account.role);
-	if (role == Role::admin && account.role != Role::admin)
+	if (role > account.role)
 		return fail(ErrorKind::invalid_argument, "token role exceeds account role");
 	const std::string_view token_name = trimmed(request.name);
 	if (token_name.size() > name_limit_bytes)
@@ -67,7 +67,8 @@ Result<Draft> draft_of(const TokenRequest &request, const Account &account, cons
 			     .service_account_id = account.id,
 			     .created_at = format_time(now_ms),
 			     .created_by = actor,
-			     .role = role};
+			     .role = role,
+			     .creators = request.creators};
 	if (!token_name.empty())
 		draft.record.meta.name = token_name;
 	if (*expires_s)
@@ -126,9 +127,9 @@ Result<Subject> Identity::authenticate(const Credentials &credentials)
 		return tl::unexpected(verified.error());
 	state_->verifier.note_use(**verified);
 	const Claims &claims = (*verified)->claims;
-	return Subject{claims.subject,   claims.service_account,
-		       claims.expires_s, (*verified)->effective_roles,
-		       claims.token_id,  claims.issued_s};
+	return Subject{
+		claims.subject,  claims.service_account, claims.expires_s,     (*verified)->effective_roles,
+		claims.token_id, claims.issued_s,        (*verified)->creators};
 }
 
 Result<Subject> Identity::check_token(std::string_view token)
@@ -138,8 +139,8 @@ Result<Subject> Identity::check_token(std::string_view token)
 		return tl::unexpected(verified.error());
 	state_->verifier.note_use(**verified);
 	const Claims &claims = (*verified)->claims;
-	return Subject{claims.subject, claims.service_account, claims.expires_s,
-		       claims.roles,   claims.token_id,        claims.issued_s};
+	return Subject{claims.subject,  claims.service_account, claims.expires_s,     claims.roles,
+		       claims.token_id, claims.issued_s,        (*verified)->creators};
 }
 
 Result<std::vector<KeyInfo>> Identity::keys() const

@@ -19,6 +19,14 @@ namespace neuwerk::identity {
 
 using WallClock = std::function<std::int64_t()>; // Unix time in milliseconds
 
+// A token with which another one was created.
+struct Creator {
+	std::string sub, token_id;
+	std::int64_t issued_s = 0;
+};
+using Creators = std::vector<Creator>; // the creator, its own creator, and so on
+inline constexpr std::size_t creator_limit_count = 16;
+
 // A verified caller.
 struct Subject {
 	std::string sub;
@@ -27,6 +35,7 @@ struct Subject {
 	std::vector<std::string> roles; // effective
 	std::string token_id = {};      // jti
 	std::int64_t issued_s = 0;
+	Creators creators = {};                                   // of a service account's token
 	[[nodiscard]] bool has_role(std::string_view role) const; // lower case
 	[[nodiscard]] bool is_admin() const;
 };
@@ -52,9 +61,11 @@ struct MintRequest {
 	std::vector<std::string> roles;
 };
 
-enum class Role { readonly, admin };
+// Each role includes those before it. `monitor` reads no data about clients, like a token without a role.
+enum class Role { monitor, readonly, admin };
+inline constexpr std::uint32_t monitor_feature_level = 11;
 [[nodiscard]] std::string_view name(Role role);
-[[nodiscard]] std::optional<Role> parse_role(std::string_view text); // exactly "readonly" or "admin"
+[[nodiscard]] std::optional<Role> parse_role(std::string_view text); // case-sensitive
 
 struct Account {
 	std::string id, name;
@@ -75,12 +86,14 @@ struct TokenMeta {
 	std::optional<std::string> expires_at, revoked_at, last_used_at;
 	std::string kid;
 	Role role;
+	Creators creators = {}; // empty: root has created it, or the record does not say
 };
 struct TokenRequest {
 	std::optional<std::string> name;
 	std::optional<std::string> ttl; // as spec §5.6 writes it: "30d"
 	bool eternal = false;
 	std::optional<Role> role;
+	Creators creators = {};
 };
 struct MintedToken {
 	std::string token; // shown once, stored nowhere
@@ -132,6 +145,9 @@ private:
 	explicit Identity(std::unique_ptr<State> state);
 	std::unique_ptr<State> state_;
 };
+
+// Returns the creators of a token that `caller` creates.
+[[nodiscard]] Creators creators_with(const Subject &caller);
 
 // The bearer token, or else that of the cookie; a view into `credentials`. Fails with unauthenticated.
 [[nodiscard]] Result<std::string_view> presented_token(const Credentials &credentials);

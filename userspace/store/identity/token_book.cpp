@@ -70,6 +70,7 @@ Result<AccountBook::Room> AccountBook::room_for_token(const state::Session &sess
 Result<state::Index> AccountBook::add_token(const AccountRecord &account, TokenRecord token,
 					    state::Session &session)
 {
+	NW_TRY(check_storable(token.meta.role));
 	auto room = room_for_token(session);
 	if (!room)
 		return tl::unexpected(std::move(room.error()));

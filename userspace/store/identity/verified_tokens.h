@@ -22,6 +22,7 @@ struct Verified {
 	std::vector<std::string> effective_roles;
 	// Service-account tokens only.
 	std::optional<std::int64_t> stored_expires_s;
+	Creators creators;
 	mutable std::atomic<std::int64_t> noted_use_s{0}; // when last_used_at was refreshed; 0: never
 };
 

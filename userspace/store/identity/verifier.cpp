@@ -25,16 +25,16 @@ Result<> check_stored_expiry(const Verified &verified, std::int64_t now_s)
 // What the account allows now, against what the token was given, against what it claims.
 Result<> check_roles(const Account &account, const TokenMeta &token, const Claims &claims)
 {
-	if (token.role == Role::admin && account.role != Role::admin)
+	if (token.role > account.role)
 		return refuse("token role exceeds current account role");
-	bool claims_admin = false;
+	Role highest = Role::monitor;
 	for (const auto &claimed : claims.roles) {
 		const auto role = parse_role(lower(claimed));
 		if (!role)
 			return refuse("invalid service account role claim");
-		claims_admin = claims_admin || *role == Role::admin;
+		highest = std::max(highest, *role);
 	}
-	if (claims_admin && token.role != Role::admin)
+	if (highest > token.role)
 		return refuse("jwt role exceeds stored token role");
 	return {};
 }
@@ -137,6 +137,7 @@ Result<> Verifier::check_service_account(Verified &verified) const
 	verified.claims.token_id = *token_id;
 	verified.stored_expires_s = (*token)->expires_s;
 	verified.effective_roles = {std::string(name(meta.role))};
+	verified.creators = meta.creators;
 	verified.noted_use_s = used_s->value_or(0);
 	return {};
 }

@@ -19,6 +19,11 @@ json::value value_of(const std::optional<std::string> &text)
 	return text ? json::value(*text) : json::value();
 }
 
+json::value flag_of(std::optional<bool> flag)
+{
+	return flag ? json::value(*flag) : json::value();
+}
+
 json::object common_part(const SsoProvider &provider)
 {
 	json::object object{{"id", provider.id},
@@ -35,9 +40,8 @@ json::object common_part(const SsoProvider &provider)
 			    {"session_ttl_secs", provider.session_ttl_s},
 			    {"token_endpoint_auth_method", provider.token_auth_method},
 			    {"trust_unverified_email", provider.trusts_unverified_email},
-			    {"require_role_mapping", provider.requires_role_mapping
-							     ? json::value(*provider.requires_role_mapping)
-							     : json::value()},
+			    {"require_role_mapping", flag_of(provider.requires_role_mapping)},
+			    {"default_role_reads_clients", flag_of(provider.default_reads_clients)},
 			    {"logout_at_provider", provider.logs_out_at_provider},
 			    {"ca_cert_pem", value_of(provider.ca_pem)}};
 	for (const auto &[key, member] : sso_urls)
@@ -57,6 +61,7 @@ void read_login_options(json_body::Fields &fields, SsoProvider &provider)
 			{"auto", client_secret_basic, client_secret_post});
 	fields.optional("trust_unverified_email", provider.trusts_unverified_email);
 	fields.optional("require_role_mapping", provider.requires_role_mapping);
+	fields.optional("default_role_reads_clients", provider.default_reads_clients);
 	fields.optional("logout_at_provider", provider.logs_out_at_provider);
 	fields.optional("ca_cert_pem", provider.ca_pem);
 	if (provider.ca_pem && is_blank(*provider.ca_pem))

@@ -5,9 +5,9 @@ import type { ServiceAccount } from "../../lib/api_types";
 import { useGet } from "../../lib/resource";
 import { isAdmin, ROLE_NAMES } from "../../lib/session";
 import { FormButton } from "../../ui/dialog";
-import { Field, Select } from "../../ui/form";
+import { Checkbox, Field, Select } from "../../ui/form";
 import { Badge, Page, Time } from "../../ui/layout";
-import { Empty, Loaded } from "../../ui/states";
+import { Empty, Loaded, toastWarnings } from "../../ui/states";
 import { Table } from "../../ui/table";
 import { UserName } from "../../ui/user_name";
 import { Sessions } from "./sessions";
@@ -17,7 +17,7 @@ const AccountFields = ({ account }: { account?: ServiceAccount }) => (
 	<>
 		<Field label="Name" name="name" defaultValue={account?.name} required />
 		<Field label="Description" name="description" defaultValue={account?.description ?? ""} />
-		<Select label="Role" name="role" options={ROLE_NAMES} initial={account?.role} />
+		<Select label="Role" name="role" options={ROLE_NAMES} initial={account?.role ?? "monitor"} />
 	</>
 );
 
@@ -38,9 +38,10 @@ function AccountActions({ account }: { account: ServiceAccount }) {
 				title={`Disable ${account.name}`}
 				submit="Disable"
 				isDangerous
-				onSubmit={() => write("DELETE", path)}
+				onSubmit={async ({ created }) => toastWarnings(await write("DELETE", `${path}?revoke_created=${!!created}`))}
 			>
 				<p>This revokes all tokens of the account. It cannot be undone.</p>
+				<Checkbox name="created">Also revoke the tokens that were created with them</Checkbox>
 			</FormButton>
 		</>
 	);

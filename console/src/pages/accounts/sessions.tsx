@@ -1,6 +1,6 @@
 // Lists the console sessions, and ends one of them or all of a user.
 import { write } from "../../lib/api";
-import type { Session } from "../../lib/api_types";
+import type { EmittedEvent, Session } from "../../lib/api_types";
 import { useGet } from "../../lib/resource";
 import { ROLE_NAMES } from "../../lib/session";
 import { FormButton } from "../../ui/dialog";
@@ -9,12 +9,13 @@ import { Card, Time } from "../../ui/layout";
 import { Empty, Loaded, toast, toastWarnings } from "../../ui/states";
 import { Table } from "../../ui/table";
 
-async function end({ id, sub }: Session, { all }: Values) {
+async function end({ id, sub }: Session, { all, keep }: Values) {
 	if (!all) return toastWarnings(await write("DELETE", `auth/sessions/${id}`));
-	const { warnings }: { warnings?: string[] } = await (
-		await write("POST", "events", { topic: "user.disabled", subject: sub })
+	const { warnings, revoked_tokens = [] }: EmittedEvent = await (
+		await write("POST", "events", { topic: "user.disabled", subject: sub, keep_created_tokens: !!keep })
 	).json();
-	if (warnings?.length) toast(warnings.join("\n"), "warn");
+	const lines = [...revoked_tokens.map(({ id, name }) => `Also revoked the token ${name || id}`), ...warnings];
+	if (lines.length) toast(lines.join("\n"), "warn");
 }
 
 const endButton = (session: Session) => (
@@ -31,6 +32,8 @@ const endButton = (session: Session) => (
 				: "The user has to log in again."}
 		</p>
 		<Checkbox name="all">End all sessions of this user</Checkbox>
+		<p class="muted small">That also revokes the service account tokens that the user has created.</p>
+		<Checkbox name="keep">Keep those tokens</Checkbox>
 	</FormButton>
 );
 

@@ -5,15 +5,18 @@ import type { ServiceAccount, ServiceAccountToken } from "../../lib/api_types";
 import { useGet } from "../../lib/resource";
 import { isAdmin, ROLE_NAMES } from "../../lib/session";
 import { Dialog, FormButton } from "../../ui/dialog";
-import { ActionButton, Field, Select, type Values } from "../../ui/form";
+import { ActionButton, Checkbox, Field, Select, type Values } from "../../ui/form";
 import { Badge, Time } from "../../ui/layout";
-import { Empty, Loaded, Notice } from "../../ui/states";
+import { Empty, Loaded, Notice, toastWarnings } from "../../ui/states";
 import { Table } from "../../ui/table";
 
 const LIFETIMES = { "1d": "1 day", "30d": "30 days", "90d": "90 days", "365d": "1 year", "": "Unlimited" };
 
 const statusOf = ({ status, expires_at }: ServiceAccountToken) =>
 	status === "active" && expires_at && Date.parse(expires_at) < nowMs() ? "expired" : status;
+
+const rolesUpTo = (highest: string): Values =>
+	Object.fromEntries(Object.entries(ROLE_NAMES).slice(0, Object.keys(ROLE_NAMES).indexOf(highest) + 1));
 
 function NewSecret({ secret }: { secret: string }) {
 	const [isCopied, setCopied] = useState(false);
@@ -46,9 +49,12 @@ export function TokenPanel({ account, onClose }: { account: ServiceAccount; onCl
 				title={`Revoke ${token.name ?? "the token"}`}
 				submit="Revoke"
 				isDangerous
-				onSubmit={() => write("DELETE", `${path}/${token.id}`)}
+				onSubmit={async ({ created }) =>
+					toastWarnings(await write("DELETE", `${path}/${token.id}?revoke_created=${!!created}`))
+				}
 			>
 				<p>Programs that use this token lose their access immediately.</p>
+				<Checkbox name="created">Also revoke the tokens that were created with it</Checkbox>
 			</FormButton>
 		);
 	return (
@@ -83,7 +89,9 @@ export function TokenPanel({ account, onClose }: { account: ServiceAccount; onCl
 					<FormButton title="New token" isPrimary submit="Create" onSubmit={mint}>
 						<Field label="Name" name="name" required />
 						<Select label="Lifetime" name="ttl" options={LIFETIMES} initial="90d" />
-						{account.role === "admin" && <Select label="Role" name="role" options={ROLE_NAMES} initial="admin" />}
+						{account.role !== "monitor" && (
+							<Select label="Role" name="role" options={rolesUpTo(account.role)} initial={account.role} />
+						)}
 					</FormButton>
 				</div>
 			)}

@@ -4,7 +4,7 @@ import type { DeniedCount, NodeDrain, NodeStatus, OwnNode, Talker, TrafficHistor
 import { compact, exact, identifierAsWords, withUnit } from "../../lib/format";
 import { useGet } from "../../lib/resource";
 import { setParameters, useParameter } from "../../lib/router";
-import { nodeRole } from "../../lib/session";
+import { mayViewClients, nodeRole } from "../../lib/session";
 import { type Envelope, PartialNotice } from "../../ui/coverage";
 import { Segments } from "../../ui/form";
 import { Card, Page, Stat, Time } from "../../ui/layout";
@@ -73,6 +73,30 @@ function TopTalkers({ range }: { range: Range }) {
 	);
 }
 
+function ClientRankings({ range }: { range: Range }) {
+	const denied = useGet<Envelope<DeniedCount>>(withQuery("traffic/denied", { range, limit: RANKING_ROWS }), REFRESH_MS);
+	const topDenied = (kind: string, filterKey: string) => (
+		<Card title={`Top denied ${kind}s`}>
+			<Loaded resource={denied}>
+				{({ items }) => (
+					<Ranking
+						rows={items
+							.filter((item) => item.kind === kind)
+							.map((item) => ({ ...item, href: withQuery("/activity", { q: `${filterKey}=${item.name}` }) }))}
+					/>
+				)}
+			</Loaded>
+		</Card>
+	);
+	return (
+		<>
+			<TopTalkers range={range} />
+			{topDenied("destination", "host")}
+			{topDenied("client", "client")}
+		</>
+	);
+}
+
 function dropReasons({ items }: TrafficHistory): Ranked[] {
 	const totals = new Map<string, number>();
 	for (const [verdict, count] of items.flatMap((step) => Object.entries(step.verdicts)))
@@ -134,20 +158,6 @@ export function Overview() {
 	const drain = useGet<NodeDrain>("node/drain", REFRESH_MS);
 	const isInPair = !!status.data?.checks.some((check) => check.name === "pair");
 	const history = useHistory(range);
-	const denied = useGet<Envelope<DeniedCount>>(withQuery("traffic/denied", { range, limit: RANKING_ROWS }), REFRESH_MS);
-	const topDenied = (kind: string, filterKey: string) => (
-		<Card title={`Top denied ${kind}s`}>
-			<Loaded resource={denied}>
-				{({ items }) => (
-					<Ranking
-						rows={items
-							.filter((item) => item.kind === kind)
-							.map((item) => ({ ...item, href: withQuery("/activity", { q: `${filterKey}=${item.name}` }) }))}
-					/>
-				)}
-			</Loaded>
-		</Card>
-	);
 	return (
 		<Page
 			title="Overview"
@@ -188,9 +198,7 @@ export function Overview() {
 				</Loaded>
 			</Card>
 			<div class="grid narrow">
-				<TopTalkers range={range} />
-				{topDenied("destination", "host")}
-				{topDenied("client", "client")}
+				{mayViewClients() && <ClientRankings range={range} />}
 				<Card title="Why packets were dropped">
 					<Loaded resource={history}>{(data) => <Ranking rows={dropReasons(data)} />}</Loaded>
 				</Card>

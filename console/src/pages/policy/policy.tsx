@@ -1,6 +1,6 @@
 // Shows the views of the policy as tabs.
 import { useUrl } from "../../lib/router";
-import { nodeRole } from "../../lib/session";
+import { mayViewClients, nodeRole } from "../../lib/session";
 import { useStore } from "../../lib/store";
 import { Badge, Page, Tabs } from "../../ui/layout";
 import { Notice } from "../../ui/states";
@@ -20,7 +20,8 @@ const TABS = [
 
 export function Policy() {
 	const { pathname } = useUrl();
-	const View = TABS.find((tab) => tab.path === pathname)?.View ?? Rules;
+	const tabs = TABS.filter((tab) => tab.View !== Suggestions || mayViewClients());
+	const View = tabs.find((tab) => tab.path === pathname)?.View ?? Rules;
 	const revision = useCurrentRevision();
 	const hasDraft = useStore(draft) !== null;
 	return (
@@ -33,7 +34,7 @@ export function Policy() {
 				</>
 			}
 		>
-			<Tabs tabs={TABS} />
+			<Tabs tabs={tabs} />
 			{nodeRole.value === "data-plane" && (
 				<Notice tone="info">This node is a data plane. Change the policy on its control plane.</Notice>
 			)}

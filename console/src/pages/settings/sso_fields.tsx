@@ -21,7 +21,12 @@ const SWITCHES = {
 	logout_at_provider: "Also log out at the provider",
 	trust_unverified_email: "Trust addresses that the provider has not verified",
 };
-const OTHER_USERS = { refused: "Cannot log in", readonly: "Are read-only", admin: "Are administrators" };
+const OTHER_USERS = {
+	refused: "Cannot log in",
+	monitor: "See no data about clients",
+	readonly: "Are read-only",
+	admin: "Are administrators",
+};
 const SECRET_METHODS = {
 	auto: "Automatically",
 	client_secret_basic: "By HTTP Basic",
@@ -42,13 +47,18 @@ export function changesOf({ others, ...values }: Values, provider?: SsoProvider)
 	}
 	for (const name of ["enabled", ...Object.keys(SWITCHES)]) changes[name] = name in values;
 	if (others) changes.require_role_mapping = others === "refused";
-	if (others && others !== "refused") changes.default_role = others;
+	if (others && others !== "refused") {
+		changes.default_role = others === "admin" ? "admin" : "readonly";
+		changes.default_role_reads_clients = others !== "monitor";
+	}
 	return changes;
 }
 
 function OtherUsers({ provider }: { provider?: SsoProvider }) {
 	const isUnset = provider?.require_role_mapping === null;
-	const chosen = provider?.require_role_mapping === false ? textOf(provider.default_role) : "refused";
+	const isMonitor = provider?.default_role === "readonly" && !provider.default_role_reads_clients;
+	const role = isMonitor ? "monitor" : textOf(provider?.default_role);
+	const chosen = provider?.require_role_mapping === false ? role : "refused";
 	return (
 		<Select
 			label="Users without a matching role"

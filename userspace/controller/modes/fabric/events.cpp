@@ -168,7 +168,7 @@ Result<EmittedEvent> FabricEvents::emit(EventRequest request)
 	if (event.fabrics.empty() && topic.on_local)
 		topic.on_local(event);
 	if (topic.on_emitted)
-		topic.on_emitted(event);
+		topic.on_emitted(request, event);
 	return event;
 }
 

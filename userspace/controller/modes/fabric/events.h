@@ -13,6 +13,13 @@ struct EventRequest {
 	std::string fabric;               // empty: all
 	std::string actor, peer;          // the caller's name and address
 	bool is_subject_verified = false; // neuwerkd has found the token or the user itself.
+	std::string token_owner = {};     // the `sub` of a revoked token, if it is known
+	bool keeps_created_tokens =
+		false; // A revocation then only lists the tokens that its subject has created.
+};
+
+struct RevokedToken {
+	std::string id, service_account_id, name;
 };
 
 struct EmittedEvent {
@@ -22,6 +29,7 @@ struct EmittedEvent {
 	bool is_committed = false; // The cluster's store replicates it instead of a fabric.
 	std::vector<std::string> other_addresses = {}; // of a blocked neighbour; they are not blocked
 	bool has_reached_peer = false;
+	std::vector<RevokedToken> revoked_tokens = {}; // those that the subject has created
 };
 
 // All hooks are optional. FabricEvents::emit() calls them in this order.
@@ -35,7 +43,7 @@ struct EventTopic {
 	// Runs after an event that no fabric accepted has taken effect on this node.
 	std::function<void(EmittedEvent &)> on_local = {};
 	// Runs after every event.
-	std::function<void(EmittedEvent &)> on_emitted = {};
+	std::function<void(const EventRequest &, EmittedEvent &)> on_emitted = {};
 };
 
 // Safe from every thread, except add_topics() and set_delivery().

@@ -38,12 +38,15 @@ constexpr std::string_view fabrics_schema = R"({"type": "object", "properties": 
 "warnings": {"type": "array", "items": {"type": "string"}}}})";
 constexpr std::string_view event_request_schema = R"({"type": "object", "properties": {"topic": {"type": "string"},
 "subject": {"type": "string"}, "payload": {"type": "string"}, "ttl": {"type": "string", "description": "as 30m or 1h"},
+"keep_created_tokens": {"type": "boolean", "description": "a revocation only lists the tokens that its subject has created"},
 "fabric": {"type": "string", "description": "absent: all"}}, "required": ["topic", "subject"]})";
 constexpr std::string_view emitted_schema = R"({"title": "EmittedEvent", "type": "object", "properties": {"topic": {"type": "string"},
 "subject": {"type": "string"}, "until": {"type": ["string", "null"]}, "fabrics": {"type": "array", "items": {"type": "string"}},
 "scope": {"type": "string", "enum": ["node", "cluster", "fabric"], "description": "where the event applies"},
 "reached_peer": {"type": "boolean", "description": "another member of a fabric has answered"},
 "other_addresses": {"type": "array", "items": {"type": "string"}, "description": "unblocked addresses of a blocked neighbour"},
+"revoked_tokens": {"type": "array", "description": "the tokens that the subject has created", "items": {"title": "RevokedToken", "type": "object",
+"properties": {"id": {"type": "string"}, "service_account_id": {"type": "string"}, "name": {"type": "string"}}}},
 "warnings": {"type": "array", "items": {"type": "string"}}}})";
 constexpr std::string_view key_schema = R"({"type": "object", "properties": {"key": {"type": "string",
 "description": "for add the key itself, otherwise its id"}}, "required": ["key"]})";
@@ -55,6 +58,11 @@ std::string emitted_json(const EmittedEvent &event)
 {
 	const std::int64_t until_ms = event.restriction.until_ms;
 	const char *scope_without_fabric = event.is_committed ? "cluster" : "node";
+	json::array revoked;
+	for (const RevokedToken &each : event.revoked_tokens)
+		revoked.push_back({{"id", each.id},
+				   {"service_account_id", each.service_account_id},
+				   {"name", each.name}});
 	return json::serialize(json::object{
 		{"topic", event.restriction.topic},
 		{"subject", event.restriction.subject},
@@ -63,6 +71,7 @@ std::string emitted_json(const EmittedEvent &event)
 		{"fabrics", json::value_from(event.fabrics)},
 		{"reached_peer", event.has_reached_peer},
 		{"other_addresses", json::value_from(event.other_addresses)},
+		{"revoked_tokens", std::move(revoked)},
 		{"warnings", json::value_from(event.warnings)}});
 }
 
@@ -76,6 +85,7 @@ Response emit(FabricEvents &events, std::int64_t now_ms, const Call &call)
 	fields.optional("payload", request.payload);
 	fields.optional("ttl", ttl);
 	fields.optional("fabric", request.fabric);
+	fields.optional("keep_created_tokens", request.keeps_created_tokens);
 	const auto read_ttl = [&] {
 		return ttl.empty() ? Result<>()
 				   : identity::parse_ttl(ttl, now_ms / 1000).map([&](std::int64_t ttl_s) {

@@ -88,14 +88,16 @@ Outcome<std::string_view> role_of(const SsoProvider &provider, const Claims &cla
 	    !why.empty() && (is_restricted || is_by_domain || is_email_the_subject(provider)))
 		return refuse(403, "email_unverified", text("email address not verified: ", why),
 			      displayed(claims));
-	if (is_by_domain)
-		return is_in(provider.admin_email_domains) ? "admin" : "readonly";
 	if (!role.empty())
 		return role;
-	if (api::requires_mapping(provider))
+	if (!is_by_domain && api::requires_mapping(provider))
 		return refuse(403, "role_unmapped", "no matching role mapping for identity",
 			      displayed(claims));
-	return provider.default_role;
+	const std::string_view by_domain = is_in(provider.admin_email_domains) ? "admin" : "readonly",
+			       found = is_by_domain ? by_domain : api::unmapped_role(provider);
+	const bool may_be_in_readonly_group =
+		!provider.readonly_groups.empty() && !find_claim(claims, groups_claim_of(provider));
+	return found == "admin" && may_be_in_readonly_group ? "readonly" : found;
 }
 
 std::string display_name_of(const Claims &claims, const std::string &subject)
@@ -135,9 +137,9 @@ Outcome<User> map_user(const SsoProvider &provider, const Claims &claims)
 bool has_safe_role(const SsoProvider &provider, const Claims &claims)
 {
 	const auto user = map_user(provider, claims);
-	return user && (user->role == "readonly" ||
-			!role_by_subject_or_group(provider, claims, user->subject).empty() ||
-			(provider.readonly_groups.empty() && provider.readonly_email_domains.empty()));
+	return user &&
+	       (user->role != "admin" || !role_by_subject_or_group(provider, claims, user->subject).empty() ||
+		provider.readonly_email_domains.empty());
 }
 
 bool uses_groups(const SsoProvider &provider)

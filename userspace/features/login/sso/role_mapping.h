@@ -5,6 +5,8 @@
 // 3. admin_groups, then readonly_groups.
 // 4. admin_email_domains, then readonly_email_domains. An unverified address in such a domain is refused.
 // 5. default_role, unless the provider requires a role mapping.
+//
+// Without the groups claim, steps 4 and 5 give at most `readonly` if readonly_groups is set.
 #pragma once
 
 #include "features/login/sso/claims.h"

@@ -68,7 +68,7 @@ Response write_checked(const Call &call, const std::function<Result<SsoProvider>
 			"X-Neuwerk-Warning",
 			text("every user of this provider",
 			     provider->allowed_email_domains.empty() ? "" : " in allowed_email_domains",
-			     " can log in with the role ", provider->default_role,
+			     " can log in with the role ", unmapped_role(*provider),
 			     ": set require_role_mapping to admit only listed users"));
 	Response response = show(provider);
 	std::ranges::move(warnings, std::back_inserter(response.headers));

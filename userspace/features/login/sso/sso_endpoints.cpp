@@ -114,6 +114,13 @@ bool is_google(const SsoProvider &provider)
 }
 
 // Anyone can get an account at Google or GitHub.
+std::string_view unmapped_role(const SsoProvider &provider)
+{
+	if (provider.default_role == "admin")
+		return "admin";
+	return provider.default_reads_clients.value_or(false) ? "readonly" : "monitor";
+}
+
 bool requires_mapping(const SsoProvider &provider)
 {
 	const bool is_public = is_google(provider) || provider.kind == "github";

@@ -26,5 +26,7 @@ struct SsoEndpoints {
 [[nodiscard]] bool is_google(const SsoProvider &provider);
 // Returns whether a user who is in none of its lists is refused.
 [[nodiscard]] bool requires_mapping(const SsoProvider &provider);
+// Returns the role of an admitted user who is in no list.
+[[nodiscard]] std::string_view unmapped_role(const SsoProvider &provider);
 
 } // namespace neuwerk::api

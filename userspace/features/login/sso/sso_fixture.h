@@ -50,7 +50,7 @@ inline const json::object default_provider = json::parse(R"({
 	"admin_subjects": [], "admin_groups": [], "admin_email_domains": [],
 	"readonly_subjects": [], "readonly_groups": [], "readonly_email_domains": [],
 	"allowed_email_domains": [], "session_ttl_secs": 28800, "token_endpoint_auth_method": "auto",
-	"trust_unverified_email": false, "require_role_mapping": null, "logout_at_provider": false,
+	"trust_unverified_email": false, "require_role_mapping": true, "default_role_reads_clients": false, "logout_at_provider": false,
 	"ca_cert_pem": null, "cluster_view_groups": []})")
 						     .as_object();
 

@@ -62,6 +62,20 @@ void replace_lists(Fields &fields, SsoProvider &provider)
 	}
 }
 
+bool has_default_role(std::string_view body)
+{
+	return json_fields::member(json_fields::object_of(body).value_or(boost::json::object()),
+				   "default_role") != nullptr;
+}
+
+// A request that says nothing about the other users admits none of them.
+void default_to_mapped_users(SsoProvider &provider, std::string_view body)
+{
+	if (!provider.requires_role_mapping && provider.allowed_email_domains.empty() &&
+	    !has_default_role(body))
+		provider.requires_role_mapping = true;
+}
+
 Result<> check_url(std::string_view field, std::string_view value)
 {
 	const auto url = parse_url(trimmed(value));
@@ -116,6 +130,8 @@ Result<SsoProvider> read_new_provider(std::string_view body, const crypto::Seali
 		return refuse("client_secret is required");
 	if (is_blank(provider.subject_claim))
 		provider.subject_claim = "sub";
+	default_to_mapped_users(provider, body);
+	provider.default_reads_clients = provider.default_reads_clients.value_or(has_default_role(body));
 	NW_TRY(check_bounds(provider));
 	provider.client_secret_envelope = crypto::seal(sealing, secret);
 	return provider;
@@ -140,8 +156,10 @@ Result<SsoProvider> patch_provider(SsoProvider provider, std::string_view body,
 	replace_lists(fields, provider);
 	// Fields treats null as absent, but here null selects the default.
 	if (const auto sent = json_fields::object_of(body);
-	    sent && sent->contains("require_role_mapping") && sent->at("require_role_mapping").is_null())
+	    sent && sent->contains("require_role_mapping") && sent->at("require_role_mapping").is_null()) {
 		provider.requires_role_mapping.reset();
+		default_to_mapped_users(provider, body);
+	}
 	NW_TRY(fields.result());
 	NW_TRY(check_bounds(provider));
 	if (!secret.empty())

@@ -1,6 +1,8 @@
 // Tests how SSO providers are found, changed and deleted.
 #include "features/login/sso/sso_fixture.h"
 
+#include "features/login/sso/sso_endpoints.h"
+
 #include <thread>
 
 namespace neuwerk::api {
@@ -115,6 +117,29 @@ TEST_CASE("8 clients that change different keys of one provider lose nothing")
 	const json::value after = bench.get(Sso::path(created)).tree();
 	for (const char *key : keys)
 		CHECK(after.at(key) == json::array{"5"});
+}
+
+TEST_CASE("the other users of a stored provider get data about clients only by a write that says so")
+{
+	Sso bench;
+	const json::object made = bench.create({{"kind", "generic-oidc"}, {"default_role", "readonly"}});
+	const std::string id(made.at("id").as_string()), key = records::sso_provider_key(id);
+	const auto role = [&] {
+		const SsoProvider provider = find_sso_provider(bench.store(), id).value();
+		return requires_mapping(provider) ? "refused" : std::string(unmapped_role(provider));
+	};
+	CHECK(role() == "readonly");
+	json::object record = json::parse(bench.store().get(key).value()->value).as_object();
+	REQUIRE(record.erase("default_role_reads_clients") == 1);
+	REQUIRE(bench.store().write({{state::erase(key)}, "test"})); // An update would keep the field.
+	bench.put_record(key, json::serialize(record));
+	CHECK(role() == "monitor");
+	REQUIRE(bench.patch(made, bench.get(Sso::path(made)).tree().as_object()).status == 200);
+	CHECK(role() == "monitor");
+	REQUIRE(bench.patch(made, {{"default_role_reads_clients", true}}).status == 200);
+	CHECK(role() == "readonly");
+	REQUIRE(bench.patch(made, {{"require_role_mapping", nullptr}}).status == 200);
+	CHECK(role() == "refused");
 }
 
 } // namespace neuwerk::api

@@ -169,10 +169,12 @@ void PolicyAdvisor::add_routes(api::Routes &routes, api::Services &services)
 	     .response = "#PolicyProposal",
 	     .query = {"since", "group", "denied", "wildcards", "presets", "only"},
 	     .schemas = {{"PolicyProposal", proposal_schema}}});
+	routes.back().access = api::Access::clients;
 	add("/api/v1/policy/propose", one_at_a_time(propose_rule),
 	    {.summary = "Propose a rule that allows one connection",
 	     .request = connection_schema,
 	     .response = "#PolicyProposal"});
+	routes.back().access = api::Access::clients;
 }
 
 } // namespace neuwerk::daemon
