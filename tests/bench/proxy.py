@@ -83,6 +83,7 @@ class Bench:
             location /small {{ {small} }} location /close {{ keepalive_timeout 0; {small} }} }}""")
         self.ways = {"neuwerk": self.start_engine(), "nginx": self.start_nginx(), "HAProxy": self.start_haproxy(),
                      "Squid": self.start_squid()}
+        self.injecting = self.start_injecting_engine()
         for port in (443, 8001, 8002, 3128):
             lab.eventually(lambda port=port: lab.accepts("127.0.0.1", port), f"port {port} is open")
         lab.eventually(lambda: lab.accepts(lab.SERVER, DISTANT_PORT), "the relay listens")
@@ -96,6 +97,17 @@ class Bench:
         ports = {False: host.forward(443), True: host.ask("forward", "127.0.0.4:443")}
         self.distant_ways = {"neuwerk": f"127.0.0.1:{host.forward(DISTANT_PORT)}", "direct": f"{lab.SERVER}:{DISTANT_PORT}"}
         return host.process, lambda row: f"127.0.0.1:{ports[row.is_relayed]}"
+
+    def start_injecting_engine(self):
+        """It searches every response for the shortest secret that counts, which is the slowest case."""
+        lab = self.lab
+        host = lab.Host(self.hold, self.folder, 1, "quiet")
+        host.configure(ca_chain=self.ca.certificate, ca_key=self.ca.key, upstream_ca=self.public.certificate)
+        host.ask("secret", "tok-81c5e0a7", lab.NAME)
+        host.policy(lab.intercept(host={"exact": [lab.NAME]}),
+                    inject=[{"id": "api", "secret": "api", "placeholder": "placeholder-of-api", "hosts": [lab.NAME], "groups": ["g"]}])
+        port = host.forward(443)
+        return host.process, lambda row: f"127.0.0.1:{port}"
 
     def start_nginx(self):
         lab = self.lab
@@ -183,7 +195,7 @@ class Bench:
         return DISTANT_MB / float(seconds)
 
     def measure(self, name: str, row: Row, scale: float) -> float:
-        process, address_for = self.ways[name]
+        process, address_for = self.injecting if name == "injecting" else self.ways[name]
         count = max(int(row.count * scale), 16)
         before_s, before_count = self.lab.cpu_s(process.pid), accepted_count()
         done = subprocess.run(["h2load", "-n", str(count), *row.options, "--groups=X25519", f"--tls13-ciphers={CIPHER}", "-N", "60",
@@ -191,7 +203,7 @@ class Bench:
                               capture_output=True, text=True, check=True)
         used_s = self.lab.cpu_s(process.pid) - before_s
         succeeded = min(int(re.findall(rf"(\d+) {word}", done.stdout)[-1]) for word in ("2xx", "succeeded"))
-        if succeeded < count * (1 if name == "neuwerk" else PEER_SUCCESS_SHARE):
+        if succeeded < count * (1 if name in ("neuwerk", "injecting") else PEER_SUCCESS_SHARE):
             sys.exit(f"bench: {name} failed in the row {row.title}:\n{done.stdout[-1000:]}{done.stderr[-1000:]}")
         if row.path == "/close" and (accepted := accepted_count() - before_count) < 2 * count * PEER_SUCCESS_SHARE:
             sys.exit(f"bench: {name} reused connections: it and the server accepted {accepted} for {count} requests")
@@ -201,6 +213,7 @@ class Bench:
 def run(options: argparse.Namespace) -> int:
     rows = [dataclasses.replace(row, goals={}) if options.no_peers else row for row in ROWS if options.only in row.title]
     samples = {row.title: {name: [] for name in ("neuwerk", *row.goals)} for row in rows}
+    injecting = {row.title: [] for row in rows if row.unit == "MB" and not row.is_relayed}
     with contextlib.ExitStack() as hold:
         folder = Path(hold.enter_context(tempfile.TemporaryDirectory()))
         folder.chmod(0o755)  # Squid reads its files as another user.
@@ -212,6 +225,8 @@ def run(options: argparse.Namespace) -> int:
                 names = list(samples[row.title])
                 for name in names[number % len(names):] + names[:number % len(names)]:
                     samples[row.title][name].append(bench.measure(name, row, options.scale))
+                if row.title in injecting:
+                    injecting[row.title].append(bench.measure("injecting", row, options.scale))
         distant = {way: [bench.download_mb_per_s(way) for _ in range(options.rounds)] for way in bench.distant_ways if options.only in DISTANT}
     print(f"{'per CPU-second':22}" + "".join(f"{name:>10}" for name in bench.ways))
     for row in rows:
@@ -222,6 +237,9 @@ def run(options: argparse.Namespace) -> int:
         for peer, goal in row.goals.items():
             ratios = [ours / theirs for ours, theirs in zip(samples[row.title]["neuwerk"], samples[row.title][peer], strict=True)]
             holds &= chart.say_goal(f"{row.title}, neuwerk / {peer}", statistics.median(ratios), at_least=goal)
+    for title, values in injecting.items():
+        ratios = [ours / plain for ours, plain in zip(values, samples[title]["neuwerk"], strict=True)]
+        holds &= chart.say_goal(f"{title}, with injection / without", statistics.median(ratios), at_least=0.7)
     charts = [chart.Chart(row.title, f"{row.unit} per CPU-second", samples[row.title], False) for row in rows]
     if distant:
         ours, direct = map(statistics.median, distant.values())

@@ -4,14 +4,17 @@ import contextlib
 import gzip
 import http.client
 import json
-import subprocess
+import ssl
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from lab.appliance import UnixConnection
 from lab.service import NAME
 
 VALUE, PLACEHOLDER = "tok-4f9d2c71e0b3a865", "placeholder-of-api"
 ROUTE = "/api/v1/secrets/api"
 GZIP_MARK = b"\x1f\x8b"
+ANSWER_TIMEOUT_S, STREAM_PAUSE_S, STREAM_PART_COUNT = 60, 0.5, 1000
 
 
 def injection(name="api", placeholder=PLACEHOLDER, **more):
@@ -43,10 +46,24 @@ def files_with_value(folder, value=VALUE):
     return found
 
 
-def read_routes(appliance):
-    """Returns the answer of each GET route. A stream is read for a moment."""
-    def start(path):
-        return subprocess.Popen(["curl", "-sN", "-m", "3", "--unix-socket", appliance.socket, "http://neuwerk" + path], stdout=subprocess.PIPE)
-    paths = json.loads(start("/api/v1/openapi.json").communicate()[0])["paths"]
-    readers = {path: start(path.replace("{name}", "api").replace("{", "").replace("}", "")) for path in paths if "get" in paths[path]}
-    return {path: reader.communicate()[0] for path, reader in readers.items()}
+def read_routes(appliance, token=None):
+    """Returns the answer of each GET route, through HTTPS if there is a token. A stream is read until it pauses."""
+    def read(path):
+        connection = (http.client.HTTPSConnection("127.0.0.1", 8443, timeout=ANSWER_TIMEOUT_S, context=unverified) if token
+                      else UnixConnection(appliance.socket, ANSWER_TIMEOUT_S))
+        content = b""
+        with contextlib.closing(connection), appliance.gate.entered() if token else contextlib.nullcontext():
+            connection.request("GET", path.replace("{name}", "api").replace("{", "").replace("}", ""), headers={"Authorization": f"Bearer {token}"})
+            stream, response = connection.sock, connection.getresponse()
+            if response.length is not None:
+                return response.read()
+            stream.settimeout(STREAM_PAUSE_S)
+            with contextlib.suppress(TimeoutError):
+                for _ in range(STREAM_PART_COUNT):
+                    content += response.read1()
+        return content
+
+    unverified = ssl._create_unverified_context()
+    paths = [path for path, methods in json.loads(read("/api/v1/openapi.json"))["paths"].items() if "get" in methods]
+    with ThreadPoolExecutor(8) as readers:
+        return dict(zip(paths, readers.map(read, paths), strict=True))

@@ -96,10 +96,10 @@ class Host:
             self.ask("set", key, value)
         self.ask("configure")
 
-    def policy(self, *rules: dict) -> None:
+    def policy(self, *rules: dict, **more: object) -> None:
         group = {"id": "g", "mode": "enforce", "sources": {"cidrs": ["127.0.0.1/32"]}, "rules": rules}
         path = self.folder / "policy.json"
-        path.write_text(json.dumps({"default_policy": "deny", "source_groups": [group]}))
+        path.write_text(json.dumps({"default_policy": "deny", "source_groups": [group], **more}))
         self.ask("policy", path)
 
     def forward(self, port: int) -> int:

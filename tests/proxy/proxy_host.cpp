@@ -108,6 +108,8 @@ public:
 			checked(engine_.configure(settings_));
 		else if (command == "policy")
 			load(first);
+		else if (command == "secret") // its value and its host
+			engine_.set_secrets({{"api", {first, {second}}}});
 		else if (command == "grants")
 			has_grants_ = first == "on";
 		else if (command == "advance")

@@ -15,15 +15,30 @@ INJECTED, UNCHANGED = f"Bearer {VALUE}", f"Bearer {PLACEHOLDER}"
 EXPLICIT = ("-x", "http://10.0.0.1:3128")
 WEB = intercept("web", ports=(HTTP, HTTPS))
 NODE_PORT = 8443
-# It answers with what it has received, redirects /away, and accepts WebSockets.
+# It answers with what it has received, in a form that the proxy does not search for. It redirects /away, and accepts WebSockets.
 NODE_SERVER = """const fs = require('fs'), http2 = require('http2'), [cert, key, port, other] = process.argv.slice(1);
-const seen = (request) => JSON.stringify([request.httpVersion, request.headers.authorization, request.headers[http2.sensitiveHeaders] ?? []]);
+const seen = (request) => JSON.stringify([request.httpVersion, Buffer.from(request.headers.authorization).toString('hex'), request.headers[http2.sensitiveHeaders] ?? []]);
 http2.createSecureServer({cert: fs.readFileSync(cert), key: fs.readFileSync(key), allowHTTP1: true}, (request, response) => {
   if (request.url === '/away') response.writeHead(307, {location: `https://${other}:${port}/`});
-  if (request.url.includes('?')) request.resume().on('end', () => response.end(`${request.httpVersion} ${request.url}`));
+  if (request.url.includes('?')) request.resume().on('end', () => response.end(`${request.httpVersion} ${request.url.toUpperCase()}`));
   else response.end(seen(request));
 }).on('upgrade', (request, socket) => socket.end(
   `HTTP/1.1 101 Switching Protocols\\r\\nUpgrade: websocket\\r\\nConnection: Upgrade\\r\\n\\r\\n${seen(request)}`)).listen(port, '::')"""
+
+# It repeats the last credentials in the place that the path names, and in the coding that the client accepts.
+ECHO_SERVER = """const fs = require('fs'), zlib = require('zlib'), [cert, key, port] = process.argv.slice(1); let last;
+require('http2').createSecureServer({cert: fs.readFileSync(cert), key: fs.readFileSync(key), allowHTTP1: true}, (request, response) => {
+  const value = last = request.headers.authorization ?? last, coding = request.headers['accept-encoding'];
+  const encode = {gzip: zlib.gzipSync, br: zlib.brotliCompressSync}[coding];
+  const send = (text) => response.writeHead(200, encode && {'content-encoding': coding}).end(encode ? encode(text) : text);
+  const filler = require('crypto').randomBytes(1e5).toString('hex');
+  if (request.url === '/body') send(`before ${value} after`);
+  if (request.url === '/late') send(`${filler} ${value} after`);
+  if (request.url === '/clean') send(`${filler} ${value.slice(0, -1)}`);
+  if (request.url === '/split') response.write(`before ${value.slice(0, -6)}`, () => setTimeout(() => response.end(value.slice(-6)), 50));
+  if (request.url === '/stream') response.write('data: t');
+  if (request.url === '/head') { response.writeHead(302, {location: `/?${value}`, trailer: 'late'}).addTrailers({late: value}); response.end('a'); }
+}).listen(port, '::')"""
 
 
 class InjectionTest(ServiceTest):
@@ -75,20 +90,61 @@ class Injection(InjectionTest):
         self.start_server(NODE_PORT, "node", "-e", NODE_SERVER, self.leaf.path, self.leaf.key, NODE_PORT, OTHER_NAME)
         self.inject(intercept("node", ports=[NODE_PORT]))
         url = f"https://{NAME}:{NODE_PORT}/"
-        self.assertEqual(json.loads(self.curl(url, *BEARER).stdout), ["2.0", INJECTED, ["authorization"]])
-        self.assertEqual(json.loads(self.curl(url + "away", *BEARER, "--location-trusted").stdout)[1], UNCHANGED)
+        self.assertEqual(json.loads(self.curl(url, *BEARER).stdout), ["2.0", INJECTED.encode().hex(), ["authorization"]])
+        self.assertEqual(json.loads(self.curl(url + "away", *BEARER, "--location-trusted").stdout)[1], UNCHANGED.encode().hex())
         connection = self.connect(port=NODE_PORT)
         connection.sendall(f"GET / HTTP/1.1\r\nHost: {NAME}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n{BEARER[1]}\r\n\r\n".encode())
         answer = connection.makefile().read()
         self.assertIn(" 101 ", answer)
-        self.assertIn(INJECTED, answer)
+        self.assertIn(INJECTED.encode().hex(), answer)
+
+    def test_a_response_that_repeats_the_value_is_masked_or_ended(self):
+        self.start_server(NODE_PORT, "node", "-e", ECHO_SERVER, self.leaf.path, self.leaf.key, NODE_PORT)
+        self.inject(intercept("node", ports=[NODE_PORT]))
+        url = f"https://{NAME}:{NODE_PORT}"
+        for version in ("--http1.1", "--http2"):
+            for path, *options in (("body", *BEARER), ("body",), ("split", *BEARER), ("body", "-u", f"git:{PLACEHOLDER}")):
+                done = self.curl(f"{url}/{path}", version, *options)
+                if version == "--http1.1" or done.stdout:  # curl discards the data that arrives together with the reset of a stream.
+                    self.assertRegex(done.stdout, r"^before (Bearer |Basic \w{0,6})$", (version, path, done.stderr))
+                self.assertNotEqual(done.returncode, 0)
+            for coding in ([], *(["--compressed", "-H", f"Accept-Encoding: {each}"] for each in ("gzip", "br"))):
+                late, clean = (self.curl(f"{url}/{path}", version, *BEARER, *coding) for path in ("late", "clean"))
+                self.assertEqual((late.returncode != 0, VALUE[:4] in late.stdout), (True, False), (version, coding))
+                self.assertEqual((clean.returncode, clean.stdout[200_000:]), (0, f" {INJECTED[:-1]}"), (version, coding))
+            head = self.curl(f"{url}/head", version, "-D", "-", *BEARER).stdout
+            self.assertEqual((head.count(UNCHANGED), has_value(head.encode())), (2, False), head)
+        late = self.client.run("nghttp", "-t", 60, "-H", f":authority: {NAME}", f"https://{FAR}:{NODE_PORT}/late").stdout
+        self.assertEqual(late[200_000:], " Bearer ")
+        connection = self.connect(port=NODE_PORT)
+        connection.sendall(f"GET /stream HTTP/1.1\r\nHost: {NAME}\r\n\r\n".encode())
+        self.assertIn("data: t\n", iter(connection.makefile().readline, ""))
+        self.findings([{"reason": "secret_echoed"}])
+
+    def test_a_token_without_a_role_finds_no_client_in_any_route(self):
+        self.inject(intercept("read", request={"methods": ["GET"]}), injections=[injection(hosts=["unused.test"])])
+        self.resolve()
+        self.assertEqual([self.curl(f"https://{NAME}/", *options).stdout[:5] for options in ((), ("-d", "a"))], ["hello", "Neuwe"])
+        eventually(lambda: NAME in json.dumps(self.appliance.ctl("history", "--kind", "request")), "the history has the requests")
+        self.appliance.ctl("service-account", "create", "probe", "--role", "monitor")
+        tokens = [self.appliance.ctl("auth", "token", "mint", "--sub", "probe", *roles)["token"] for roles in ([], ["--roles", "readonly"])]
+        tokens.insert(0, self.appliance.ctl("token", "mint", "probe")["token"])
+        shown = [{path for path, answer in read_routes(self.appliance, token).items() if NAME.encode() in answer} for token in tokens]
+        self.assertEqual(shown[:2], [set(), set()])
+        self.assertGreater(shown[2], {"/api/v1/history", "/api/v1/audit/findings", "/api/v1/dns-cache"})
+        self.enforce(default="allow")
+        self.dial(HTTP)
+        reviews = [json.loads(self.appliance.gate.run("curl", "-qsk", "--noproxy", "*", "--oauth2-bearer", token, "--json", json.dumps({"to": document()}),
+                                                      "https://127.0.0.1:8443/api/v1/policy/diff").stdout) for token in tokens]
+        self.assertEqual([(each["closes"] > 0, bool(each["flows"]), bool(each["ending_flows"])) for each in reviews],
+                         [(True, False, False)] * 2 + [(True, True, True)])
 
     def test_a_listed_query_parameter_is_filled_and_another_place_is_logged(self):
         self.start_server(NODE_PORT, "node", "-e", NODE_SERVER, self.leaf.path, self.leaf.key, NODE_PORT, OTHER_NAME)
         self.inject(intercept("node", ports=[NODE_PORT]))
         for version, option in (("2.0", "--http2"), ("1.1", "--http1.1")):
             done = self.curl(f"https://{NAME}:{NODE_PORT}/?key={PLACEHOLDER}&q={PLACEHOLDER}", option, *(["-d", PLACEHOLDER] if version == "2.0" else []))
-            self.assertEqual(done.stdout, f"{version} /?key={VALUE}&q={PLACEHOLDER}")
+            self.assertEqual(done.stdout, f"{version} /?key={VALUE}&q={PLACEHOLDER}".upper())
         for place in ("query name=q", "body name="):
             self.assertEqual(self.appliance.log().count(f"unreplaced_placeholder rule=api host={NAME} place={place}\n"), 1)
 

@@ -121,7 +121,50 @@ private:
 	std::size_t placeholder_count_ = 0;
 };
 
+// Returns the characters of base64 that depend only on the value, if `shift` bytes precede it in a group of
+// three.
+std::string base64_core(const std::string &value, std::size_t shift)
+{
+	const std::size_t begin = (4 * shift + 2) / 3, end = 4 * (shift + value.size()) / 3;
+	return crypto::to_base64(std::string(shift, ' ') + value).substr(begin, end - begin);
+}
+
+// Some JSON encoders escape the slash.
+std::string with_escaped_slashes(std::string_view value)
+{
+	std::string out;
+	for (const char each : value)
+		out += each == '/' ? "\\/" : std::string(1, each);
+	return out;
+}
+
 } // namespace
+
+std::unique_ptr<EchoGuard> guard_for(const Injection &injection, std::span<const Replacement> replacements)
+{
+	std::vector<SecretForm> forms;
+	const auto add = [&](std::string bytes, std::string placeholder) {
+		if (std::ranges::count(forms, bytes, &SecretForm::bytes) == 0)
+			forms.push_back({std::move(bytes), std::move(placeholder)});
+	};
+	for (const model::InjectionRule *rule : injection.rules) {
+		const auto found = injection.secrets.find(rule->secret);
+		if (found == injection.secrets.end() || found->second.value.size() < searched_min_bytes ||
+		    !policy::covers_host(found->second.hosts, injection.host))
+			continue;
+		const std::string &value = found->second.value;
+		for (const Replacement &each : replacements)
+			if (basic_credentials(each.to).value_or("").find(value) != std::string::npos)
+				add(each.to.substr(basic_scheme.size()),
+				    each.from.substr(basic_scheme.size()));
+		add(value, rule->placeholder);
+		add(percent_encoded(value), percent_encoded(rule->placeholder));
+		add(with_escaped_slashes(value), rule->placeholder);
+		for (const std::size_t shift : {0U, 1U, 2U})
+			add(base64_core(value, shift), base64_core(rule->placeholder, shift));
+	}
+	return forms.empty() ? nullptr : std::make_unique<EchoGuard>(std::move(forms));
+}
 
 // Some clients omit the padding.
 std::optional<std::string> basic_credentials(std::string_view value)

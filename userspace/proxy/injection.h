@@ -27,4 +27,8 @@ struct QueryParameter {
 [[nodiscard]] tl::expected<std::vector<Replacement>, Refusal>
 inject(const Injection &injection, inspection::Headers headers, std::string_view target);
 
+// Returns null if the rules have no secret for the host that is long enough to be searched.
+[[nodiscard]] std::unique_ptr<EchoGuard> guard_for(const Injection &injection,
+						   std::span<const Replacement> replacements);
+
 } // namespace neuwerk::proxy

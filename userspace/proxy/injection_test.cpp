@@ -143,3 +143,25 @@ TEST_CASE("a placeholder in a body is found once, however the body is cut")
 		CHECK(count == 1);
 	}
 }
+
+TEST_CASE_FIXTURE(InjectionFixture, "a response is guarded against each form of a long secret of its host")
+{
+	const model::InjectionRule *const rules[] = {&first};
+	const std::string value = "a/b+c=0123456789", other = "https://a.example/";
+	const Replacement sent_basic{"Authorization", basic("git:stand-in"), basic("git:" + value)};
+	const auto masked = [&](const std::string &written) {
+		Fields fields;
+		fields.add("Location", written);
+		guard_for({rules, secrets, "api.example", true}, {&sent_basic, 1})->mask(fields);
+		return std::string(fields.all().front().value);
+	};
+	CHECK(guard_for({rules, secrets, "api.example", true}, {}) == nullptr);
+	secrets["one"].value = value;
+	CHECK(guard_for({rules, secrets, "other.example", true}, {}) == nullptr);
+	for (const char *form : {"a/b+c=0123456789", "a%2Fb%2Bc%3D0123456789", R"(a\/b+c=0123456789)"})
+		CHECK(masked(other + form) == other + "stand-in");
+	CHECK(masked(sent_basic.to) == sent_basic.from);
+	for (const std::string user : {"a:", "ab:", "abcdef:"})
+		CHECK(masked(basic(user + value)).find(basic(user + value).substr(18, 12)) ==
+		      std::string::npos);
+}

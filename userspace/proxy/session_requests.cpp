@@ -17,6 +17,8 @@ constexpr auto pin_check_time = std::chrono::seconds(2);
 // What servers answer when the client certificate that they asked for is missing. 496 is nginx's.
 constexpr unsigned missing_certificate_statuses[] = {400, 401, 403, 496};
 constexpr unsigned tunnel_status = 200;
+constexpr std::string_view grpc_codings_field =
+	"grpc-accept-encoding"; // Compressed messages are not searched.
 
 } // namespace
 
@@ -65,6 +67,7 @@ Admission Session::admit(Exchange &exchange)
 void Session::inject_secrets(Exchange &exchange, Admission &admission)
 {
 	exchange.on_request_body = nullptr;
+	exchange.guard = nullptr;
 	if (!exchange.selected)
 		return;
 	const std::string &host = exchange.resource.authority.host;
@@ -86,6 +89,11 @@ void Session::inject_secrets(Exchange &exchange, Admission &admission)
 	}
 	admission.replacements = std::move(*made);
 	worker_.shared.unreplaced.watch(of_host, exchange, admission, tls != nullptr, !rules.empty());
+	// A request without a placeholder is guarded too, because a page can show earlier requests.
+	exchange.guard = guard_for({of_host, *secrets, host, false}, admission.replacements);
+	if (const auto codings = exchange.request.fields.find(grpc_codings_field); codings && exchange.guard)
+		admission.replacements.push_back(
+			{std::string(grpc_codings_field), std::string(*codings), "identity"});
 }
 
 // The records of the requests in a tunnel replace that of the tunnel.

@@ -33,7 +33,8 @@
 	X(renegotiation,        "a peer asked for TLS renegotiation, which cannot pass through interception")        \
 	X(upgrade_removed,      "the protocol upgrade was removed, because no HTTP rule could read what follows")     \
 	X(no_secret,            "the request has a placeholder, and its secret cannot be sent to this server") \
-	X(no_server_name,       "the ClientHello has no server name; allow the address, or set allow_without_sni on the hostname rule")
+	X(no_server_name,       "the ClientHello has no server name; allow the address, or set allow_without_sni on the hostname rule") \
+	X(secret_echoed,        "the response repeats an injected secret")
 // clang-format on
 
 namespace neuwerk::inspection {

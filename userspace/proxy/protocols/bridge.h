@@ -6,6 +6,7 @@
 #include "abi/policy.h"
 #include "base/clock.h"
 #include "policy/inspection/reason.h"
+#include "proxy/protocols/echo_guard.h"
 #include "proxy/protocols/message.h"
 
 #include <functional>
@@ -79,6 +80,7 @@ struct Exchange {
 	std::shared_ptr<Selected> selected;
 	bool needs_response = false;
 	std::function<void(std::string_view)> on_request_body; // gets each part; may be empty
+	std::unique_ptr<EchoGuard> guard;                      // for the response of a host that gets secrets
 };
 
 struct Refusal {

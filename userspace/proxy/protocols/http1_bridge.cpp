@@ -165,7 +165,9 @@ public:
 
 	[[nodiscard]] std::size_t held_bytes() const override
 	{
-		return input_[client_side].size() + input_[server_side].size();
+		const EchoGuard *guard = exchange_.guard.get();
+		return input_[client_side].size() + input_[server_side].size() +
+		       (guard ? guard->withheld_bytes() + guard->memory_bytes() : 0);
 	}
 
 private:
@@ -202,7 +204,21 @@ private:
 	void relay(Side from, std::string_view bytes)
 	{
 		exchange_.outcome.bytes_from[from] += bytes.size();
-		transport_.output(opposite(from)).write(bytes);
+		if (from == client_side)
+			return transport_.output(server_side).write(bytes);
+		responses_.relay(bytes, transport_.output(client_side), exchange_.guard.get());
+		end_at_secret();
+	}
+
+	// The client gets what came before the problem, and then sees that the response is incomplete.
+	bool end_at_secret()
+	{
+		if (!exchange_.guard || !exchange_.guard->problem())
+			return false;
+		const auto &[reason, detail] = *exchange_.guard->problem();
+		policy_.refuse(reason, detail, &exchange_);
+		finish(End::reset);
+		return true;
 	}
 
 	bool read_request_head(std::string_view &input)
@@ -262,6 +278,8 @@ private:
 			upgrade_.clear();
 			remove_upgrade(fields);
 		}
+		if (exchange_.guard) // Compressed messages could not be searched.
+			fields.remove("sec-websocket-extensions");
 		has_parent_ = admission.via_parent.has_value();
 		transport_.output(server_side)
 			.write(admission.via_parent ? serialized_for_parent(exchange_, *admission.via_parent)
@@ -301,6 +319,8 @@ private:
 			responses_.read_head(input, response, exchange_.request.method == "HEAD");
 		if (step != ReadStep::done)
 			return step == ReadStep::failed && refuse(Reason::bad_response, responses_.problem());
+		if (exchange_.guard)
+			exchange_.guard->mask(response);
 		const bool switches = response.status == switching_protocols;
 		if (!switches && response.status < first_final_status) {
 			// The rules have not seen the fields of an interim response.
@@ -333,12 +353,13 @@ private:
 	{
 		Http1Reader &reader = from == client_side ? requests_ : responses_;
 		std::string_view consumed = input;
-		const ReadStep step = reader.read_body(input, transport_.output(opposite(from)));
+		const ReadStep step = reader.read_body(input, transport_.output(opposite(from)),
+						       from == server_side ? exchange_.guard.get() : nullptr);
 		consumed.remove_suffix(input.size());
 		exchange_.outcome.bytes_from[from] += consumed.size();
 		if (from == client_side && exchange_.on_request_body)
 			exchange_.on_request_body(consumed);
-		if (step == ReadStep::failed)
+		if (step == ReadStep::failed && !end_at_secret())
 			refuse(from == client_side ? Reason::bad_request : Reason::bad_response,
 			       reader.problem());
 		if (step != ReadStep::done)
@@ -359,6 +380,7 @@ private:
 		response_ = Stage::idle;
 		exchange_.has_response = exchange_.needs_response = false;
 		exchange_.selected.reset();
+		exchange_.guard.reset();
 		exchange_.request.method.clear();
 		has_partial_head_ = false;
 		has_completed_exchange_ = true;
@@ -368,6 +390,9 @@ private:
 	// The client sees what the server did. It may then repeat a request that crossed the server's close.
 	void end_server(End end)
 	{
+		if (end != End::reset &&
+		    (is_upgraded_ || (response_ == Stage::body && responses_.ends_with_connection())))
+			responses_.release(transport_.output(client_side));
 		if (is_upgraded_ && end != End::reset)
 			transport_.shut(client_side);
 		else if (response_ == Stage::head && is_explicit_ && !has_completed_exchange_)

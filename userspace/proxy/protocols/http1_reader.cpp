@@ -3,6 +3,7 @@
 
 #include "base/http/first_line.h"
 #include "base/text.h"
+#include "proxy/protocols/buffer.h"
 #include "proxy/protocols/limits.h"
 #include "proxy/protocols/untidy_response.h"
 
@@ -20,11 +21,49 @@ public:
 	virtual std::size_t put(std::string_view bytes, boost::system::error_code &error) = 0;
 	[[nodiscard]] virtual bool is_done() const = 0;
 	[[nodiscard]] virtual bool keeps_alive() const = 0;
+	[[nodiscard]] virtual bool ends_with_connection() const = 0;
+
+	// Writes the bytes that the guard has released, and keeps the others.
+	void pass(std::string_view part)
+	{
+		if (!guard)
+			return output->write(part);
+		guard->add(part);
+		if (withheld.empty() && guard->withheld_bytes() == 0)
+			return write_framed(part);
+		withheld.append(part);
+		write_withheld(withheld.size() - guard->withheld_bytes());
+	}
+	void write_withheld(std::size_t count)
+	{
+		write_framed(withheld.view().substr(0, count));
+		withheld.consume(count);
+	}
+	void write_chunk_header(std::uint64_t size) const
+	{
+		std::array<char, 16> digits{};
+		const char *end = std::to_chars(digits.data(), digits.data() + digits.size(), size, 16).ptr;
+		output->write({digits.data(), end});
+		output->write("\r\n");
+	}
+	// Under a guard, each part is a chunk of its own.
+	void write_framed(std::string_view part) const
+	{
+		if (part.empty())
+			return;
+		if (is_chunked)
+			write_chunk_header(part.size());
+		output->write(part);
+		if (is_chunked)
+			output->write("\r\n");
+	}
 
 	Head *head = nullptr; // while the head is read
 	Sink *output = nullptr;
+	EchoGuard *guard = nullptr;
+	Buffer withheld;
 	Fields trailers;
-	bool has_last_chunk = false, awaits_chunk = false;
+	bool is_chunked = false, has_last_chunk = false, awaits_chunk = false;
 };
 
 namespace {
@@ -66,30 +105,26 @@ private:
 	}
 	void on_header_impl(error_code &) override
 	{
-		to_.awaits_chunk = this->chunked();
+		to_.is_chunked = to_.awaits_chunk = this->chunked();
 	}
 	void on_body_init_impl(const boost::optional<std::uint64_t> &, error_code &) override {}
 	std::size_t on_body_impl(BeastView body, error_code &) override
 	{
-		to_.output->write({body.data(), body.size()});
+		to_.pass({body.data(), body.size()});
 		return body.size();
 	}
 	void on_chunk_header_impl(std::uint64_t size, BeastView, error_code &) override
 	{
 		to_.has_last_chunk = size == 0;
 		to_.awaits_chunk = false;
-		if (size == 0)
-			return;
-		std::array<char, 16> digits{};
-		const char *end = std::to_chars(digits.data(), digits.data() + digits.size(), size, 16).ptr;
-		to_.output->write({digits.data(), end});
-		to_.output->write("\r\n");
+		if (size != 0 && !to_.guard)
+			to_.write_chunk_header(size);
 	}
 	std::size_t on_chunk_body_impl(std::uint64_t remaining, BeastView body, error_code &) override
 	{
-		to_.output->write({body.data(), body.size()});
+		to_.pass({body.data(), body.size()});
 		to_.awaits_chunk = remaining == body.size();
-		if (to_.awaits_chunk)
+		if (to_.awaits_chunk && !to_.guard)
 			to_.output->write("\r\n");
 		return body.size();
 	}
@@ -116,6 +151,10 @@ public:
 	[[nodiscard]] bool keeps_alive() const override
 	{
 		return message_->keep_alive();
+	}
+	[[nodiscard]] bool ends_with_connection() const override
+	{
+		return message_->need_eof();
 	}
 
 private:
@@ -255,9 +294,10 @@ Http1Reader::Step Http1Reader::parse_head(std::string_view whole, Head &head, bo
 	return problem.empty() ? Step::done : fail_with(std::string(problem));
 }
 
-Http1Reader::Step Http1Reader::read_body(std::string_view &input, Sink &output)
+Http1Reader::Step Http1Reader::read_body(std::string_view &input, Sink &output, EchoGuard *guard)
 {
 	parser_->output = &output;
+	parser_->guard = guard;
 	while (!parser_->is_done()) {
 		if (input.empty())
 			return Step::needs_more;
@@ -266,6 +306,8 @@ Http1Reader::Step Http1Reader::read_body(std::string_view &input, Sink &output)
 		const std::string header =
 			from_ == server_side && parser_->awaits_chunk ? repaired_chunk_header(part) : "";
 		input.remove_prefix(parser_->put(header.empty() ? part : header, error));
+		if (guard && guard->problem())
+			return Step::failed;
 		if (error == http::error::need_more)
 			return input.size() < head_limit_bytes
 				       ? Step::needs_more
@@ -273,9 +315,12 @@ Http1Reader::Step Http1Reader::read_body(std::string_view &input, Sink &output)
 		if (error)
 			return fail_with(text("the body is malformed: ", error.message()));
 	}
+	release(output);
 	if (!std::exchange(parser_->has_last_chunk, false))
 		return Step::done;
-	const Fields trailers = std::exchange(parser_->trailers, {});
+	Fields trailers = std::exchange(parser_->trailers, {});
+	if (guard)
+		guard->mask(trailers);
 	for (const std::string_view name : framing_fields)
 		if (trailers.find(name))
 			return fail_with(text("the trailers contain ", name));
@@ -284,6 +329,26 @@ Http1Reader::Step Http1Reader::read_body(std::string_view &input, Sink &output)
 		output.write(text(name, ": ", value, "\r\n"));
 	output.write("\r\n");
 	return Step::done;
+}
+
+void Http1Reader::relay(std::string_view bytes, Sink &output, EchoGuard *guard)
+{
+	parser_->output = &output;
+	parser_->guard = guard;
+	parser_->is_chunked = false;
+	parser_->pass(bytes);
+}
+
+void Http1Reader::release(Sink &output)
+{
+	parser_->output = &output;
+	parser_->write_withheld(parser_->withheld.size());
+	parser_->withheld.trim();
+}
+
+bool Http1Reader::ends_with_connection() const
+{
+	return parser_->ends_with_connection();
 }
 
 bool Http1Reader::keeps_alive() const

@@ -16,7 +16,13 @@ public:
 	// `answers_head`: the message is the response to a HEAD request, and has no body.
 	[[nodiscard]] Step read_head(std::string_view &input, Head &head, bool answers_head = false);
 	// Writes the body of that message. Chunks and trailers are written from their parsed form.
-	[[nodiscard]] Step read_body(std::string_view &input, Sink &output);
+	// With a guard, it writes only what that has released, and fails at its problem.
+	[[nodiscard]] Step read_body(std::string_view &input, Sink &output, EchoGuard *guard = nullptr);
+	// Writes bytes that have no framing, as those after a 101.
+	void relay(std::string_view bytes, Sink &output, EchoGuard *guard);
+	// Writes what the guard has withheld. Call it when the end of the connection completes the body.
+	void release(Sink &output);
+	[[nodiscard]] bool ends_with_connection() const; // of the message whose head was read
 
 	[[nodiscard]] bool keeps_alive() const; // after the message whose head was read
 	[[nodiscard]] const std::string &problem() const

@@ -404,7 +404,10 @@ std::size_t Http2Bridge::held_bytes() const
 	std::size_t total = all_heads_bytes_;
 	for (const Side to : both_sides)
 		for (const auto &[id, stream] : streams_[to])
-			total += stream->halves[opposite(to)].data.size();
+			total += stream->halves[opposite(to)].data.size() +
+				 (to == client_side && stream->exchange.guard
+					  ? stream->exchange.guard->memory_bytes()
+					  : 0);
 	return total;
 }
 

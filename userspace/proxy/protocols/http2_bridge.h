@@ -56,6 +56,7 @@ private:
 		Half halves[2];
 		bool is_admitted = false, is_answered = false; // The second: by the proxy itself.
 		bool is_upload_unwanted = false;
+		bool is_cut = false; // The client gets a reset after the data that the guard has released.
 		std::size_t heads_bytes = 0;
 		Http2Bridge &bridge;
 	};
@@ -72,6 +73,7 @@ private:
 	void begin_headers(Side from, std::int32_t id);
 	void add_field(Side from, Stream &stream, inspection::Header field, bool is_never_indexed);
 	void add_data(Side from, std::int32_t id, std::string_view bytes);
+	void guard_data(Stream &stream, std::string_view bytes);
 	void on_stream_frame(Side from, Stream &stream, const nghttp2_frame &frame);
 	void forward_request(Stream &stream);
 	void forward_response(Stream &stream);

@@ -78,11 +78,27 @@ void Http2Bridge::add_data(Side from, std::int32_t id, std::string_view bytes)
 {
 	Stream *stream = find(from, id);
 	if (stream && stream->is_admitted && stream->halves[from].has_head && !stream->halves[from].is_gone &&
-	    !stream->halves[opposite(from)].is_gone)
-		return stream->halves[from].data.append(bytes);
+	    !stream->halves[opposite(from)].is_gone) {
+		stream->halves[from].data.append(bytes);
+		if (from == server_side && stream->exchange.guard)
+			guard_data(*stream, bytes);
+		return;
+	}
 	nghttp2_session_consume_connection(sessions_[from], bytes.size());
 	if (stream)
 		open_window(from, *stream);
+}
+
+void Http2Bridge::guard_data(Stream &stream, std::string_view bytes)
+{
+	EchoGuard &guard = *stream.exchange.guard;
+	guard.add(bytes);
+	if (!guard.problem())
+		return;
+	policy_.refuse(guard.problem()->reason, guard.problem()->detail, &stream.exchange);
+	stream.is_cut = true;
+	cancel(server_side, stream, NGHTTP2_CANCEL);
+	nghttp2_session_resume_data(sessions_[client_side], stream.halves[client_side].id);
 }
 
 void Http2Bridge::on_stream_frame(Side from, Stream &stream, const nghttp2_frame &frame)
@@ -101,6 +117,8 @@ void Http2Bridge::on_stream_frame(Side from, Stream &stream, const nghttp2_frame
 	if (from == client_side && half.trailers.find("host"))
 		return refuse(stream, policy_.refuse(inspection::Reason::bad_request,
 						     "the trailers contain host", &stream.exchange));
+	if (from == server_side && stream.exchange.guard && frame.hd.type == NGHTTP2_HEADERS)
+		stream.exchange.guard->mask(half.trailers);
 	nghttp2_session_resume_data(sessions_[opposite(from)], other.id);
 }
 
@@ -146,6 +164,8 @@ void Http2Bridge::forward_response(Stream &stream)
 	Head &response = exchange.response;
 	const std::string_view status = response.fields.find(":status").value_or("");
 	response.status = static_cast<unsigned>(parse_number(status, highest_status).value_or(0));
+	if (exchange.guard)
+		exchange.guard->mask(response);
 	if (response.status < lowest_final_status) {
 		// The rules have not seen the fields of an interim response. :status is the first.
 		const auto pairs = pairs_of(response.fields, server);
@@ -166,7 +186,12 @@ void Http2Bridge::forward_response(Stream &stream)
 ssize_t Http2Bridge::offer_data(Side to, Stream &stream, std::size_t limit, std::uint32_t &flags)
 {
 	const Half &source = stream.halves[opposite(to)];
-	const std::size_t count = std::min(limit, source.data.size());
+	const EchoGuard *guard =
+		to == client_side && !source.has_ended ? stream.exchange.guard.get() : nullptr;
+	const std::size_t withheld = guard ? std::min(guard->withheld_bytes(), source.data.size()) : 0;
+	const std::size_t count = std::min(limit, source.data.size() - withheld);
+	if (to == client_side && stream.is_cut && count == 0)
+		return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
 	const bool is_last = source.has_ended && count == source.data.size();
 	if (stream.halves[to].is_gone || (count == 0 && !is_last))
 		return NGHTTP2_ERR_DEFERRED;

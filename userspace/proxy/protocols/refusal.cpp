@@ -17,6 +17,7 @@ unsigned Refusal::status() const
 		return 421;
 	case no_ca:
 	case no_secret:
+	case secret_echoed:
 	case bad_certificate:
 	case client_certificate:
 	case renegotiation:

@@ -59,6 +59,7 @@ struct World final : Transport, RequestPolicy {
 	{
 		if (exchange.resource.target.starts_with("/denied"))
 			return {.refusal = refuse(inspection::Reason::policy, "", &exchange)};
+		exchange.guard = std::move(guard);
 		admitted.push_back(exchange.resource.authority.host + exchange.resource.target);
 		return {};
 	}
@@ -86,6 +87,7 @@ struct World final : Transport, RequestPolicy {
 	}
 
 	StringSink to[2];
+	std::unique_ptr<EchoGuard> guard;  // for the first request
 	std::vector<std::string> admitted; // host and target
 	inspection::Reason reason = inspection::Reason::none;
 	bool answers = false, is_over = false;
