@@ -5,6 +5,7 @@ import os
 import re
 import socket
 import ssl
+import statistics
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -17,10 +18,10 @@ from lab.service import HTTPS, ServiceTest, intercept, request
 
 # Each period fills the tables of one minute. The warm-up fills those that evict their oldest entry: the events of
 # 32,768 flows in the poller and in the proxy, and 4096 leaf certificates. The poller's heap settles a period later.
-PERIOD_MIN_S, WARM_UP_PERIODS, PERIODS, STEPS_PER_PERIOD = 60, 5, 7, 30
+PERIOD_MIN_S, WARM_UP_PERIODS, PERIODS, STEPS_PER_PERIOD = 60, 5, 10, 30
 NAMES_PER_STEP, CONNECTIONS_PER_STEP, HANDSHAKES_PER_STEP, TLS_CLIENT_COUNT = 500, 400, 50, 8
 PROXIED_PORT, DIRECT_PORT = 8080, 8081
-GROWTH_LIMIT_MIB = {"neuwerkd": 5, "poller": 0.8, "proxy": 1.5}
+SLOPE_LIMIT_MIB = 0.4  # for each period; fragmentation of the heaps still adds up to 0.25 after the warm-up
 
 
 def name_of(number, domain="origin.test"):
@@ -93,19 +94,21 @@ class Memory(ServiceTest):
         self.assertEqual(self.appliance.http("/metrics")[0], 200)
         self.api("GET", "/api/v1/audit/findings")
 
-    def test_the_peak_of_a_period_stops_growing(self):
+    def test_memory_stops_growing(self):
         self.step()  # This starts the proxy.
         pids = {"neuwerkd": self.appliance.daemon.pid, "poller": self.appliance.poller_pid(), "proxy": self.proxy_pid()}
-        peaks = {name: [0] * PERIODS for name in pids}
+        means = {name: [0] * PERIODS for name in pids}
         for period, _ in itertools.product(range(PERIODS), range(STEPS_PER_PERIOD)):
             end = time.monotonic() + PERIOD_MIN_S / STEPS_PER_PERIOD
             self.step()
             time.sleep(max(0, end - time.monotonic()))
             for name, pid in pids.items():
-                peaks[name][period] = max(peaks[name][period], round(heap_mib(pid), 1))
-        measured(f"peak MiB in each period: {peaks}")
-        for name, limit_mib in GROWTH_LIMIT_MIB.items():
-            self.assertLessEqual(round(max(peaks[name]) - max(peaks[name][:WARM_UP_PERIODS]), 1), limit_mib, name)
+                means[name][period] += heap_mib(pid) / STEPS_PER_PERIOD
+        for name, values in means.items():
+            slope = statistics.linear_regression(range(WARM_UP_PERIODS, PERIODS), values[WARM_UP_PERIODS:]).slope
+            measured(f"{name}: {slope:+.2f} MiB a period; means: {[round(each, 1) for each in values]}")
+            with self.subTest(name):
+                self.assertLess(slope, SLOPE_LIMIT_MIB)
 
 
 if __name__ == "__main__":
