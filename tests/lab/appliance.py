@@ -36,7 +36,7 @@ START_PATIENCE_S = 30
 POLL_PAUSE_MIN_S, POLL_BACKOFF_MAX_S, POLL_ATTEMPTS_MIN = 0.02, 0.2, 80
 
 ALLOW_ALL = {"default_policy": "allow", "source_groups": []}
-MODE = {"mode": os.environ["NW_PORT_MODE"]} if "NW_PORT_MODE" in os.environ else {}  # The shards `generic` set it.
+MODE = {"mode": os.environ["NW_PORT_MODE"]} if "NW_PORT_MODE" in os.environ else {}  # The shard `generic` sets it.
 PORTS = {
     "two-arm": [{"interface": "inside", "side": "inside", **MODE}, {"interface": "outside", "side": "outside", **MODE}],
     "one-arm": [{"interface": "data", "side": "both", **MODE}],

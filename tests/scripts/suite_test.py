@@ -195,13 +195,13 @@ class Rotation(unittest.TestCase):
         return [shard.name for shard in shards.SHARDS if shard.name not in last_run]
 
     def test_every_shard_starts_on_one_machine_whatever_the_commit_counts(self):
-        for seed, spare_minutes in itertools.product(range(5), (20, 45)):
-            turns = sorted(random.Random(seed).sample(range(1000), 30))
+        for seed, (spare_minutes, run_count) in itertools.product(range(5), ((20, 25), (45, 10))):
+            turns = sorted(random.Random(seed).sample(range(1000), run_count))
             self.assertEqual(self.never_started(turns, spare_minutes, keeps_machine=True), [], seed)
 
     def test_every_shard_starts_if_each_commit_gets_a_new_machine(self):
         for first in (0, 7, 1234):
-            self.assertEqual(self.never_started(range(first, first + 25), 32, keeps_machine=False), [], first)
+            self.assertEqual(self.never_started(range(first, first + 10), 45, keeps_machine=False), [], first)
 
     def test_no_shard_takes_much_more_than_ten_minutes(self):
         self.assertEqual([shard.name for shard in shards.SHARDS if shard.minutes > 12], [])

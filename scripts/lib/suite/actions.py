@@ -59,16 +59,20 @@ def in_generic_mode(*tests: str) -> Action:
         first_tier.install(runner)
         if programs := runner.named("dev", tests):
             runner.build("dev", "live_programs")
-            runner.test(Batch("generic", "dev", programs, environment={"NW_PORT_MODE": "generic"}))
+            for batch in first_tier.batches(programs):
+                runner.test(batch._replace(name=f"generic-{batch.name}", environment={"NW_PORT_MODE": "generic"}))
     return action
 
 
-def doctest_cases(program: str, selection: str) -> Action:
-    """Runs some cases of a program from a release build, with their long counts."""
+def doctest_halves(program: str, pattern: str) -> Action:
+    """Runs the matching cases of a release program beside its others, with their long counts."""
     def action(runner: Runner) -> None:
         runner.install("offline")
         runner.build("release", program)
-        runner.check("env", "NW_SOAK=1", f"build/release/bin/{program}", selection)
+        words = ["env", "NW_SOAK=1", f"build/release/bin/{program}"]
+        with runner.commands.started([*words, f"--test-case={pattern}"]) as matching:
+            runner.check(*words, f"--test-case-exclude={pattern}")
+            runner.report.check(f"{program} {pattern}", runner.commands.succeeds(matching))
     return action
 
 

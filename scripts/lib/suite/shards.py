@@ -4,7 +4,7 @@ from functools import partial
 from typing import NamedTuple
 
 from . import debian_13, first_tier, fuzzing, sanitizers
-from .actions import Action, Soak, command, doctest_cases, images, in_generic_mode, raft_mutants, rolling_upgrade
+from .actions import Action, Soak, command, doctest_halves, images, in_generic_mode, raft_mutants, rolling_upgrade
 from .commands import ROOT
 
 
@@ -21,20 +21,20 @@ RAFT = ("userspace/store/consensus/", "userspace/store/state/", "userspace/clust
         "userspace/cluster/enrolment/", "userspace/controller/modes/raft/", "userspace/base/storage/")
 FABRIC = ("userspace/cluster/fabric/", "userspace/controller/modes/fabric/", "userspace/features/sessions/", "userspace/features/blocklist/")
 SIMULATORS = ["simulator_test", "cluster_simulator_test"]
+SEEDED = [*SIMULATORS, "powerloss_test", "leaderless_simulator_test"]
 PACKAGING = ("userspace/packaging/", "vm-images/", "scripts/package", "scripts/lib/packaging/", "cmake/install", "tests/images/")
 PARSERS = ("tests/fuzz/", "bpf/path/", *(f"userspace/{module}/" for module in (
     "base", "policy", "dataplane/requests", "features/dns", "proxy/protocols", "store/identity", "cluster",
     "api/http", "api/handling", "controller/config")))
 AWS_TESTS = sorted(program.stem.replace("test_", "aws_", 1) for program in ROOT.glob("tests/aws/test_*.py"))
 # These run in native mode in the first tier. The tests of AF_XDP queues and of a dead poller apply only to that mode.
-PACKET_TESTS = {
-    "packets": [*(f"e2e_{name}" for name in ("admission", "blocks", "both_forms", "closing", "explain", "first_burst", "flow_growth",
-                                             "fragments", "gateway", "ipv6", "links", "nat", "path", "routes", "streams")),
-                "topology_second_router"],
-    "names": [*(f"names_{name}" for name in ("bypass", "decisions", "hosts", "lifetime", "safe_defaults")), "sets_lists", "sets_policy",
-              *(f"service_{name}" for name in ("admission", "any_resolver", "client_address", "external_address", "guards", "http",
-                                               "interception", "lifecycle", "prefetch", "recovery", "safe_defaults", "tls_rules", "unrelated_rules"))],
-}
+PACKET_TESTS = [
+    *(f"e2e_{name}" for name in ("admission", "blocks", "both_forms", "closing", "explain", "first_burst", "flow_growth", "fragments",
+                                 "gateway", "ipv6", "links", "nat", "path", "routes", "streams")),
+    *(f"names_{name}" for name in ("bypass", "decisions", "hosts", "lifetime", "safe_defaults")), "sets_lists", "sets_policy",
+    *(f"service_{name}" for name in ("admission", "any_resolver", "client_address", "external_address", "guards", "http", "interception",
+                                     "lifecycle", "prefetch", "recovery", "safe_defaults", "tls_rules", "unrelated_rules")),
+    "topology_second_router"]
 
 TIDY = Stage("tidy", command("scripts/tidy"), 1)
 TERRAFORM = Stage("terraform", command("scripts/lib/check_terraform.sh", packages="aws"), 1)
@@ -47,7 +47,7 @@ SHARDS = [
     Stage("tsan-unit", sanitizers.tsan_unit, 4, ("userspace/",)),
     Stage("tsan-proxy", sanitizers.tsan_proxy, 3, ("userspace/proxy/", "userspace/policy/inspection/")),
     Stage("tsan-poller", sanitizers.tsan_poller, 3, ("userspace/dataplane/",)),
-    Stage("upgrade", rolling_upgrade, 8, CODE),
+    Stage("upgrade", rolling_upgrade, 5, CODE),
     Stage("soak-releases", Soak([f"e2e_released_{name}" for name in ("data", "fabric", "fleet", "configs")]), 3,
           ("tests/compatibility/", "userspace/store/", "userspace/cluster/", "userspace/controller/")),
     Stage("fuzz", fuzzing.fuzz, 4, PARSERS),
@@ -62,11 +62,11 @@ SHARDS = [
     Stage("soak-xdp", Soak(["short_path_test", "flows_test"]), 3, ("bpf/", "tests/xdp/", "userspace/dataplane/flows/")),
     Stage("soak-transparency", Soak(["transparency_masquerade", "transparency_masquerade_variants", "transparency_squid"]), 7,
           ("bpf/", "userspace/dataplane/", "userspace/proxy/", "tests/transparency/")),
-    Stage("soak-fairness", Soak(["e2e_fairness"]), 7, ("bpf/", "userspace/dataplane/")),
+    Stage("soak-fairness", Soak(["e2e_fairness"], environment={"NW_FLOOD_SECONDS": "20"}), 3, ("bpf/", "userspace/dataplane/")),
     Stage("soak-capture", Soak(["capture_packets", "capture_members", "capture_rules"]), 2,
           ("bpf/capture", "userspace/features/capture/", "cli/capture/", "tests/capture/")),
     Stage("soak-cards", Soak(["qemu_cards"], packages="image-test"), 8, ("bpf/", "userspace/dataplane/", "tests/qemu/")),
-    *(Stage(f"generic-{area}", in_generic_mode(*tests), 5, ("bpf/", "userspace/dataplane/")) for area, tests in PACKET_TESTS.items()),
+    Stage("generic", in_generic_mode(*PACKET_TESTS), 6, ("bpf/", "userspace/dataplane/")),
     Stage("mutants-policy", command("tests/properties/run-mutants"), 6, ("userspace/policy/", "tests/properties/")),
     Stage("mutants-nat", command("tests/properties/run-mutants", "--nat"), 6, ("userspace/dataplane/flows/",)),
     *(Stage(f"mutants-raft-{part}", raft_mutants(part, 2), 10, (*RAFT, "tests/simulator/")) for part in (1, 2)),
@@ -77,10 +77,9 @@ SHARDS = [
           ("userspace/features/pair/", "tests/pair/")),
     Stage("soak-zone", Soak(["ecmp_availability"]), 9, ("userspace/features/dns/", "userspace/features/balancer/", "userspace/packaging/ecmp/", "tests/ecmp/")),
     Stage("mutants-leaderless", command("tests/simulator/run-mutants", "leaderless"), 3, ("userspace/cluster/leaderless/", "tests/leaderless/")),
-    *(Stage(f"soak-raft-{part}", Soak(SIMULATORS, "release", " ".join(SIMULATORS), environment={"NW_PART": f"{part}/2"}), 10,
-            (*RAFT, "tests/simulator/")) for part in (1, 2)),
-    Stage("soak-raft-powerloss", Soak(["powerloss_test"], "release", "powerloss_test"), 5, (*RAFT, "tests/powerloss/")),
-    Stage("soak-cluster", Soak(["e2e_cluster_random_faults", "e2e_cluster_changes"], environment={"NW_ROUNDS": "50"}), 10, RAFT),
+    Stage("soak-raft", Soak(SEEDED, "release", " ".join(SEEDED), environment={"NW_PART": "1/4"}), 10,
+          (*RAFT, "userspace/cluster/leaderless/", "tests/simulator/", "tests/powerloss/")),
+    Stage("soak-cluster", Soak(["e2e_cluster_random_faults", "e2e_cluster_changes"], environment={"NW_ROUNDS": "20"}), 5, RAFT),
     Stage("soak-appliance", Soak(["e2e_links", "e2e_start"]), 10, ("userspace/controller/host/", "userspace/controller/supervision/")),
     # Its limit on CPU time is a promise about the release.
     Stage("soak-bodies", Soak(["e2e_hostile_bodies"], "release", "product"), 5,
@@ -88,7 +87,8 @@ SHARDS = [
     Stage("soak-dns", Soak(["names_test", "names_lifetime", "hosts_property_test"]), 10, ("userspace/features/dns/", "userspace/policy/dns/")),
     Stage("soak-proxy", Soak(["service_http", "service_real_clients", "engine_bounds", "engine_http2"], packages="clients"), 10,
           ("userspace/proxy/", "tests/proxy/", "userspace/features/service_plane/", "tests/service/", "tests/lab/service")),
-    Stage("soak-memory", Soak(["service_memory"], "release", "product"), 10, ("tests/service/test_memory",)),
+    Stage("soak-memory", Soak(["service_memory"], "release", "product"), 11,
+          ("tests/service/test_memory", "userspace/features/dns/", "userspace/dataplane/events/", "userspace/proxy/")),
     Stage("soak-protocols", Soak(["service_protocols"], packages="clients"), 4,
           ("userspace/proxy/", "userspace/features/service_plane/", "tests/service/", "tests/lab/service")),
     Stage("soak-console", Soak(["console_pages", "console_cluster", "console_feeds", "console_scale"], "release", "product"), 9,
@@ -103,17 +103,13 @@ SHARDS = [
     Stage("aws", Soak(AWS_TESTS, targets="product", packages="aws"), 10,
           ("terraform/", "tests/aws/", "userspace/controller/aws/", "userspace/features/pair/", "userspace/features/takeover/")),
     Stage("debian-13", debian_13.in_root("system-parts"), 10, debian_13.PATHS),
-    Stage("run", Soak([f"sandbox_{name}" for name in ("advice", "ci", "company_proxy", "machine", "policies", "real_clients", "uplink")],
+    Stage("run", Soak([f"sandbox_{name}" for name in ("advice", "ci", "company_proxy", "exits", "machine", "policies", "real_clients", "uplink")],
                       targets="product", packages="clients"), 5, ("cli/run", "cli/denials/", "cli/relay/", "cli/sandbox/", "tests/sandbox/")),
     Stage("soak-suggest", Soak(["suggest_routes"]), 3, ("userspace/features/suggest/", "userspace/telemetry/usage/")),
-    Stage("soak-leaderless", Soak(["leaderless_simulator_test"], "release", "leaderless_simulator_test"), 3, ("userspace/cluster/leaderless/",)),
-    Stage("soak-gossip-scale", doctest_cases("fabric_simulator_test", "--test-case=members start*"), 10, FABRIC[:1]),
-    Stage("soak-gossip-faults", doctest_cases("fabric_simulator_test", "--test-case-exclude=members start*"), 10, FABRIC[:1]),
+    Stage("soak-gossip", doctest_halves("fabric_simulator_test", "members start*"), 10, FABRIC[:1]),
     Stage("soak-logins", Soak(["fabric_shared_logins", "fabric_restrictions"]), 5, ("userspace/controller/modes/fabric/", "userspace/features/sessions/")),
-    *(Stage(f"soak-kernel-volume-{part}", Soak(["qemu_proxy_volume"], packages="clients", environment={"NW_PART": f"{part}/2"}), 10)
-      for part in (1, 2)),
     Stage("soak-fabric-split", Soak(["fabric_state"], environment={"NW_CASES": "Caches.*"}), 11, FABRIC),
-    Stage("soak-fabric-loss", Soak(["fabric_state"], environment={"NW_CASES": "Loss.*", "NW_LOSS_SECONDS": "540"}), 10, FABRIC),
+    Stage("soak-fabric-loss", Soak(["fabric_state"], environment={"NW_CASES": "Loss.*", "NW_LOSS_SECONDS": "180"}), 4, FABRIC),
     Stage("images-packages", images("images_debian_packages", "images_packages"), 10, PACKAGING),
     Stage("images-portable", images("images_archive", "images_container"), 4, (*PACKAGING, "userspace/controller/supervision/")),
     Stage("images-appliance", images("images_single"), 10, PACKAGING),
@@ -122,13 +118,16 @@ SHARDS = [
     *(Stage(f"images-platforms-{part}", images("images_platforms", part=f"{part}/2"), 10, (*PACKAGING, "userspace/dataplane/publish/"))
       for part in (1, 2)),
 ]
-# No CI run has the time for a build for arm64, for Docker or two installations from user data in an emulator, or for
-# soak-availability, soak-cluster and soak-fabric-loss at their full length.
+# No CI run has the time for a build for arm64, for Docker or two installations from user data in an emulator, or for the full
+# length of the tests that a shard runs with fewer repetitions.
 ENDURANCE = [
     Stage("arm64", images("images_arm64"), 30),
     Stage("docker", images("images_docker"), 20),
     Stage("images-aws", images("images_aws", packages=["aws"]), 30),
     Stage("images-aws-13", debian_13.in_root("images-aws"), 30),
+    Stage("endurance-raft", Soak(SIMULATORS, "release", " ".join(SIMULATORS)), 20),
+    Stage("endurance-kernel", Soak(["qemu_proxy_volume"], packages="clients"), 20),
+    Stage("endurance-fairness", Soak(["e2e_fairness"]), 7),
     Stage("endurance-availability", Soak(["pair_availability"]), 33, is_idle=True),
     Stage("endurance-cluster", Soak(["e2e_cluster_random_faults"]), 35, is_idle=True),
     Stage("endurance-fabric", Soak(["fabric_state"], environment={"NW_CASES": "Loss.*"}), 62, is_idle=True),

@@ -40,7 +40,7 @@ def outcome_of(runner: Runner, stage: Stage) -> str:
     if runner.report.failed != failed_before:
         return "FAILED"
     # A shard that was cut off stays overdue, unless it had a whole turn: it would otherwise block the others for good.
-    if stage in SHARDS and (outcome == "ok" or (seconds_left or 0) >= rotation.OVERDUE_MINUTES * 60):
+    if stage in SHARDS and (outcome == "ok" or (seconds_left or 0) >= rotation.TURN_MINUTES * 60):
         rotation.record_run(stage)
     return outcome
 
