@@ -229,3 +229,18 @@ TEST_CASE("a record that is not ours is reported by its key, never skipped")
 	CHECK(listed.error().kind == ErrorKind::corrupt);
 	CHECK(listed.error().what.starts_with("record auth/service-accounts/item/" + account.id));
 }
+
+TEST_CASE("a stored token keeps its creators, and is written with the same bytes")
+{
+	const std::string stored =
+		R"({"id":"t1","service_account_id":"a1","name":null,"created_at":"2027-01-05T00:00:00Z",)"
+		R"("created_by":"ci","created_with":[{"sub":"ci","jti":"t0","iat":1799107200}],)"
+		R"("expires_at":null,"expires_s":null,"revoked_at":null,"kid":"k1","role":"monitor",)"
+		R"("status":"active","sequence":2})";
+	const auto record = token_of({token_key("t1"), stored, 1, {}, 0});
+	REQUIRE(record);
+	REQUIRE(record->meta.creators.size() == 1);
+	CHECK(record->meta.creators[0].token_id == "t0");
+	CHECK(record->meta.role == Role::monitor);
+	CHECK(to_json(*record) == stored);
+}
