@@ -131,8 +131,8 @@ Result<> Exits::cover() const
 {
 	Result<> outcome;
 	for (const Exit &each : exits_) {
-		struct stat found {
-		}, own{};
+		struct stat found {};
+		struct stat own {};
 		if (stat(each.path.c_str(), &found) != 0 ||
 		    !(each.is_socket ? S_ISSOCK(found.st_mode) : S_ISREG(found.st_mode)) ||
 		    (stat(each.stand_in.c_str(), &own) == 0 && own.st_dev == found.st_dev))
@@ -149,8 +149,8 @@ std::vector<std::string> Exits::finish(const Caller &caller, bool has_failed) co
 {
 	std::vector<std::string> warnings;
 	for (const Exit &each : exits_) {
-		struct stat stand_in {
-		}, original{};
+		struct stat stand_in {};
+		struct stat original {};
 		if (!each.descriptor || stat(each.stand_in.c_str(), &stand_in) != 0)
 			continue;
 		const std::string option = ": --expose " + each.name;

@@ -193,8 +193,8 @@ Result<> Sessions::revoke_created(const TokenOrigin &origin, const EventRequest 
 					     created_with(is_user ? origin.sub : origin.token_id), until_ms));
 	const auto found = NW_TRY(find_created_tokens(cluster_.store(), origin, context_.now_ms()));
 	for (const identity::TokenMeta &token : found.certain) {
-		if (token.creators.size() ==
-		    identity::creator_limit_count) // Its own tokens do not name the origin.
+		// The list is full, so the tokens that this one has created do not name the origin.
+		if (token.creators.size() == identity::creator_limit_count)
 			NW_TRY(broadcast(topic::token, created_with(token.id), until_ms));
 		last = NW_TRY(broadcast(topic::token, token.id, until_ms));
 		event.revoked_tokens.push_back({token.id, token.service_account_id, token.name.value_or("")});
