@@ -76,8 +76,9 @@ def run_once(topic: str, build: Path, more: Sequence[str]) -> dict[Row, float]:
     if not result.exists():  # A missed goal also gives an exit code.
         sys.exit(f"bench: the run of {build.name} failed:\n{done.stdout}{done.stderr}")
     whole = json.loads(result.read_text())
-    return {Row(f"{chart['title']}: {label}, {chart['unit']}", chart["is_less_better"]): statistics.median(values)
+    rows = {Row(f"{chart['title']}: {label}, {chart['unit']}", chart["is_less_better"]): statistics.median(values)
             for chart in whole["charts"] + whole.get("undrawn", []) for label, values in chart["samples"].items() if label.startswith("neuwerk")}
+    return rows or sys.exit(f"bench: {topic} has no figure whose label begins with neuwerk")
 
 
 def main() -> None:

@@ -28,7 +28,7 @@ def main() -> None:
     confined = [options.build.resolve() / "bin" / "neuwerkctl", "run", "--allow", "bench.example", "--", "true"]
     added = [milliseconds(*confined) - milliseconds("true") for _ in range(options.rounds)]
     print(f"run adds {statistics.median(added):.0f} ms ({min(added):.0f} to {max(added):.0f})")
-    chart.write(options, [chart.Chart("Time that run adds", "ms", {"Neuwerk": added}, is_less_better=True)])
+    chart.write(options, [chart.Chart("Time that run adds", "ms", {"neuwerk": added}, is_less_better=True)])
 
 
 if __name__ == "__main__":
