@@ -80,7 +80,12 @@ struct Listening : Lab {
 	}
 	grpc::Status forward_join(const Channel &channel)
 	{
-		const auto tokens = load_bootstrap_tokens(files, directory + "/1/bootstrap-token");
+		const std::string path = directory + "/1/bootstrap-token";
+		std::filesystem::remove(path);
+		std::ofstream(path) << R"({"tokens":[{"kid":"planes","roles":["data_plane"],"token":"hex:)"
+				    << std::string(64, '8') << R"("}]})";
+		std::filesystem::permissions(path, std::filesystem::perms::owner_read);
+		const auto tokens = load_bootstrap_tokens(files, path);
 		REQUIRE(tokens);
 		const auto attempt = JoinAttempt::begin(
 			{.node_id = crypto::random_uuid(),
