@@ -91,7 +91,8 @@ public:
 	{
 		if (!state_)
 			return {.is_valid = false};
-		ZSTD_inBuffer from{input.data(), std::min(input.size(), wanted_bytes_), 0};
+		const std::string_view wanted = input.substr(0, wanted_bytes_);
+		ZSTD_inBuffer from{wanted.data(), wanted.size(), 0};
 		ZSTD_outBuffer to{output.data(), output.size(), 0};
 		const std::size_t status = ZSTD_decompressStream(state_.get(), &to, &from);
 		input.remove_prefix(from.pos);
