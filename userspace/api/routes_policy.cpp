@@ -266,8 +266,7 @@ Response diff(Services &services, const Call &call)
 {
 	Response response = compare(services, call);
 	// Even the number of ending flows would tell which destinations are in use.
-	if (response.status == 200 && !call.subject.is_admin() &&
-	    !call.subject.has_role(role_beside_admin(Access::clients))) {
+	if (response.status == 200 && lacks_role_beside_admin(call.subject, Access::clients)) {
 		json::object difference = json_fields::object_of(response.body).value_or(json::object());
 		difference["flows"] = nullptr;
 		difference["ending_flows"] = json::array();

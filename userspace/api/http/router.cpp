@@ -250,8 +250,8 @@ std::optional<Response> Router::authorise(const Match &match, const Head &head,
 	}
 	subject = std::move(*found);
 	const Access access = match.route ? match.route->access : Access::user;
-	const bool only_asks = access == Access::token || access == Access::clients;
-	const bool needs_admin = (writes(head.method_name) && !only_asks) || access == Access::admin;
+	const bool needs_admin =
+		(writes(head.method_name) && !ignores_method(access)) || access == Access::admin;
 	if (needs_admin && !subject.is_admin()) {
 		if (options_.on_auth && writes(head.method_name))
 			options_.on_auth({"deny", "insufficient_role", &head.request, &subject});
@@ -259,10 +259,9 @@ std::optional<Response> Router::authorise(const Match &match, const Head &head,
 			report("deny", "insufficient_role");
 		return error_response(403, "admin role required");
 	}
-	const std::string_view role = role_beside_admin(access);
-	if (!role.empty() && !subject.is_admin() && !subject.has_role(role)) {
+	if (lacks_role_beside_admin(subject, access)) {
 		report("deny", "insufficient_role");
-		return error_response(403, text("role admin or ", role, " required"));
+		return error_response(403, text("role admin or ", role_beside_admin(access), " required"));
 	}
 	report("allow", "valid_token");
 	return std::nullopt;

@@ -34,6 +34,18 @@ inline constexpr std::string_view cache_role = "cache."; // followed by the name
 	return access == Access::view ? cluster_view : "";
 }
 
+// A write method needs no administrator on such a route.
+[[nodiscard]] constexpr bool ignores_method(Access access)
+{
+	return access == Access::token || access == Access::clients;
+}
+
+[[nodiscard]] inline bool lacks_role_beside_admin(const identity::Subject &subject, Access access)
+{
+	const std::string_view role = role_beside_admin(access);
+	return !role.empty() && !subject.is_admin() && !subject.has_role(role);
+}
+
 // Selects the cluster member that answers. This node answers every GET with ?consistency=local.
 enum class Placement {
 	here,            // data that is local, or the same on every node

@@ -83,8 +83,8 @@ void watch_admin_requests(api::Routes &routes, api::ServerOptions &options,
 		const bool is_open = route.access == api::Access::open;
 		const bool is_login =
 			is_open && (route.path.ends_with("-login") || route.path.ends_with("/callback"));
-		if (!is_login && (is_open || route.method == api::Method::get ||
-				  route.access == api::Access::token || route.access == api::Access::clients))
+		if (!is_login &&
+		    (is_open || route.method == api::Method::get || api::ignores_method(route.access)))
 			continue;
 		route.handle = [report, is_login, summary = route.documentation.summary, authenticate,
 				handle = std::move(route.handle)](const api::Call &call) {
