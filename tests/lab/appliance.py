@@ -294,7 +294,7 @@ class Appliance:
             raise AssertionError(f"{timeout}; now: {self.http(path)}") from None
 
     def api(self, method, path, body=None, headers=None, timeout_s=40):
-        """(status, decoded body, headers) by the local socket; (0, None, {}) when nobody answers."""
+        """(status, decoded body, headers) by the local socket; (0, None, {}) if the request fails."""
         connection = UnixConnection(self.socket, timeout_s)
         try:
             text = None if body is None else json.dumps(body)

@@ -74,8 +74,8 @@ void EchoGuard::search(std::string_view text)
 
 void EchoGuard::decode(std::string_view part)
 {
-	std::array<char, 32 << 10>
-		output; // NOLINT(cppcoreguidelines-pro-type-member-init): the decoder fills it
+	// NOLINTNEXTLINE(cppcoreguidelines-pro-type-member-init): the decoder fills it
+	std::array<char, 32 << 10> output;
 	for (bool is_full = false; !problem_ && (is_full || !part.empty());) {
 		const ContentDecoder::Step step = decoder_->decode(part, output);
 		is_full = step.output_bytes == output.size();

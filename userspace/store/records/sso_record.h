@@ -36,7 +36,7 @@ struct SsoProvider {
 	std::optional<std::string> email_claim; // none: a login falls back to "email"
 	std::optional<std::string> groups_claim;
 	std::string default_role = "readonly"; // admin, readonly
-	// Unless it is true, the default role `readonly` gives only `monitor`. none: nobody has chosen.
+	// Unless it is true, the default role `readonly` gives only `monitor`. It is empty until it is set.
 	std::optional<bool> default_reads_clients;
 	std::vector<std::string> admin_subjects, admin_groups, admin_email_domains;
 	std::vector<std::string> readonly_subjects, readonly_groups, readonly_email_domains;

@@ -113,7 +113,6 @@ bool is_google(const SsoProvider &provider)
 	return provider.kind == "google" || trimmed(provider.issuer_url).starts_with(google_issuer);
 }
 
-// Anyone can get an account at Google or GitHub.
 std::string_view unmapped_role(const SsoProvider &provider)
 {
 	if (provider.default_role == "admin")
@@ -121,6 +120,7 @@ std::string_view unmapped_role(const SsoProvider &provider)
 	return provider.default_reads_clients.value_or(false) ? "readonly" : "monitor";
 }
 
+// Anyone can get an account at Google or GitHub.
 bool requires_mapping(const SsoProvider &provider)
 {
 	const bool is_public = is_google(provider) || provider.kind == "github";
