@@ -34,14 +34,13 @@ constexpr std::int64_t earlier_lifetime_s = 20 * 365 * day_s + day_s;
 
 // Repeats the last result for the same text. The files are checked every few seconds, and OpenSSL needs
 // milliseconds to parse them.
-template <auto parse>
-auto parse_once(const std::string &pem)
+Result<std::string> cached_public_key_of(const std::string &pem)
 {
 	static std::mutex mutex;
-	static std::optional<std::pair<std::string, decltype(parse(pem))>> last;
+	static std::optional<std::pair<std::string, Result<std::string>>> last;
 	const std::lock_guard lock(mutex);
 	if (!last || last->first != pem || !last->second)
-		last.emplace(pem, parse(pem));
+		last.emplace(pem, crypto::public_key_of(pem));
 	return last->second;
 }
 
@@ -162,8 +161,8 @@ Result<> TlsDirectory::begin(std::optional<std::string> key)
 // when a standalone node joins a cluster, and clients then trust the cluster's CA.
 Result<> TlsDirectory::renew_own(const std::string &certificate, const std::string &key)
 {
-	const auto facts = parse_once<crypto::certificate_facts>(certificate);
-	const auto public_key = parse_once<crypto::public_key_of>(key);
+	const auto facts = crypto::certificate_facts(certificate);
+	const auto public_key = cached_public_key_of(key);
 	if (!facts || !public_key)
 		return tl::unexpected(facts ? public_key.error() : facts.error());
 	const auto ca = ca_.certificate();
@@ -239,7 +238,7 @@ Result<> TlsDirectory::renew()
 	const auto certificate = files_.read(material_.certificate_path);
 	const auto key = files_.read(material_.key_path);
 	// An operator may be replacing the files.
-	if (!certificate || !key || !is_own_leaf(*certificate) || !parse_once<crypto::public_key_of>(*key))
+	if (!certificate || !key || !is_own_leaf(*certificate) || !cached_public_key_of(*key))
 		return {};
 	return renew_own(*certificate, *key);
 }
@@ -257,7 +256,7 @@ TlsMaterial tls_material_of(const TlsOptions &options)
 
 bool is_own_leaf(const std::string &certificate_pem)
 {
-	const auto facts = parse_once<crypto::certificate_facts>(certificate_pem);
+	const auto facts = crypto::certificate_facts(certificate_pem);
 	if (!facts || facts->leaf.common_name != leaf_name)
 		return false;
 	const crypto::Validity &validity = facts->leaf.validity;

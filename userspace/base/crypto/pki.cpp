@@ -8,6 +8,8 @@
 
 #include <arpa/inet.h>
 
+#include <map>
+#include <mutex>
 #include <optional>
 
 namespace neuwerk::crypto {
@@ -259,7 +261,7 @@ Result<std::string> issue_leaf(const Issued &ca, std::string_view public_key, co
 	return finish_certificate(certificate, issuer->key.get());
 }
 
-Result<CertificateFacts> certificate_facts(std::string_view certificate_pem)
+static Result<CertificateFacts> parse_facts(std::string_view certificate_pem)
 {
 	auto read = certificate_of_pem(certificate_pem);
 	if (!read)
@@ -286,6 +288,26 @@ Result<CertificateFacts> certificate_facts(std::string_view certificate_pem)
 	if (list)
 		(void)sort_names(list.get(), facts.leaf.names, facts.leaf.uris);
 	(void)last_reason();
+	return facts;
+}
+
+// OpenSSL 3.0 needs a millisecond for a certificate, and a node sees the same few again and again.
+Result<CertificateFacts> certificate_facts(std::string_view certificate_pem)
+{
+	constexpr std::size_t cached_limit_count = 64, cached_pem_limit_bytes = 16 << 10;
+	static std::mutex mutex;
+	static auto &cached = *new std::map<std::string, CertificateFacts, std::less<>>; // outlives threads
+	std::unique_lock lock(mutex);
+	if (const auto found = cached.find(certificate_pem); found != cached.end())
+		return found->second;
+	lock.unlock();
+	auto facts = parse_facts(certificate_pem);
+	if (!facts || certificate_pem.size() > cached_pem_limit_bytes)
+		return facts;
+	lock.lock();
+	if (cached.size() >= cached_limit_count)
+		cached.clear();
+	cached.emplace(certificate_pem, *facts);
 	return facts;
 }
 

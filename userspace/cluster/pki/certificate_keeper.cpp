@@ -87,7 +87,11 @@ bool CertificateKeeper::is_current(std::string_view ca_pem, std::string_view ser
 bool CertificateKeeper::follows(const std::string &ca_pem, const std::string &serial)
 {
 	const std::scoped_lock renewing(renewing_);
-	return tls_.ca_pem == ca_pem && is_current(ca_pem, serial);
+	if (tls_.ca_pem != ca_pem || facts_.serial != serial)
+		return false;
+	if (verified_ != std::tie(ca_pem, serial) && is_current(ca_pem, serial))
+		verified_ = {ca_pem, serial};
+	return verified_ == std::tie(ca_pem, serial);
 }
 
 Result<> CertificateKeeper::follow(const std::string &ca_pem, const std::string &serial)

@@ -11,6 +11,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <tuple>
 
 namespace neuwerk::cluster {
 
@@ -69,9 +70,10 @@ private:
 	[[nodiscard]] bool is_current(std::string_view ca_pem, std::string_view serial) const;
 
 	const RenewalCallbacks callbacks_;
-	std::mutex renewing_; // serialises renewals; guards the next two members
+	std::mutex renewing_; // serialises renewals; guards the next three members
 	TlsFiles tls_;
 	crypto::CertificateFacts facts_;
+	std::tuple<std::string, std::string> verified_; // the CAs and the serial that follows() last accepted
 
 	mutable std::mutex mutex_; // guards the members below
 	std::int64_t due_s_;

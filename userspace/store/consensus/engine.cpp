@@ -76,7 +76,7 @@ Result<> Engine::start()
 // the first write that has room.
 Result<> Engine::take_office()
 {
-	if (role_ == Role::leader)
+	if (role_ == Role::leader || status_->configuration.voters.size() > 1)
 		return {};
 	const Status now = driver_->status();
 	if (now.role == Role::leader || now.configuration.voters != std::vector<NodeId>{now.self} ||
