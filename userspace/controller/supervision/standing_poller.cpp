@@ -19,6 +19,8 @@ constexpr mode_t note_mode = 0644;
 
 std::string note_of(const Config &config, const Facts &facts)
 {
+	if (facts.empty()) // There is no poller, and listing its libraries starts a process.
+		return "no ports";
 	const std::string poller = program_path(config.dataplane.poller_binary, "neuwerk-dataplane");
 	std::string note = text("neuwerkd ", file_identity("/proc/self/exe"), "\npoller ",
 				file_identity(poller), "\nlibraries ", libraries_identity(poller), "\nlog ",

@@ -38,7 +38,7 @@ PollerProcess proxy_process_of(const Config &config, std::vector<std::string> co
 	return {std::move(command), config.paths.run + "/proxy.lock", proxy_socket_of(config)};
 }
 
-ProxyLaunch proxy_launch_of(const Config &config, const Facts &facts, const ProxyLaunch *previous)
+ProxyLaunch proxy_launch_of(const Config &config, const Facts &facts, const ProxyLaunch &previous)
 {
 	const auto &proxy = config.of<ProxyConfig>();
 	const PathsConfig &paths = config.paths;
@@ -52,9 +52,8 @@ ProxyLaunch proxy_launch_of(const Config &config, const Facts &facts, const Prox
 					 "--hold-syns",
 					 "--keep-client-address"};
 	const std::string binary_version = file_identity(command.front());
-	const std::string libraries = previous && previous->binary == binary_version
-					      ? previous->libraries
-					      : libraries_identity(command.front());
+	const std::string libraries =
+		previous.binary == binary_version ? previous.libraries : libraries_identity(command.front());
 	std::string tag =
 		text(binary_version, ',', libraries, ',', file_identity(paths.bpffs + "/proxy_listeners"),
 		     ',', proxy.threads, ',', proxy.port, ',', file_identity(paths.bpffs + "/config"));

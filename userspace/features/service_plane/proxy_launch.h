@@ -20,7 +20,7 @@ struct ProxyLaunch {
 // A new proxy ends the proxied connections, so an updated library waits for a restart of neuwerkd: the
 // libraries of `previous` count while the binary is the same.
 [[nodiscard]] ProxyLaunch proxy_launch_of(const Config &config, const Facts &facts,
-					  const ProxyLaunch *previous = nullptr);
+					  const ProxyLaunch &previous);
 // The result has no signer.
 [[nodiscard]] v1::ProxySettings proxy_settings_of(const Config &config, const Facts &facts);
 [[nodiscard]] steering::SteeredPorts steered_ports_of(const Config &config);

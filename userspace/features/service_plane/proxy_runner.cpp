@@ -16,7 +16,7 @@ constexpr Duration first_check_pause = std::chrono::milliseconds(10); // after a
 
 ProxyRunner::ProxyRunner(Dependencies dependencies, steering::Steering steering)
     : deps_(std::move(dependencies)), steering_(std::move(steering)), ports_(deps_.config),
-      launch_(proxy_launch_of(deps_.config, {})),
+      launch_{proxy_process_of(deps_.config)},
       is_active_(steering_.is_installed() || launch_.process.lock_is_held()), state_{.is_needed = is_active_},
       thread_([this](const std::stop_token &stop) { run(stop); })
 {
@@ -212,7 +212,7 @@ Result<> ProxyRunner::supervise(State &state, const v1::ProxySettings &given)
 {
 	if (facts_.empty() || !supervisor_)
 		return fail(ErrorKind::unavailable, "the data ports cannot be read");
-	launch_ = proxy_launch_of(deps_.config, facts_, &launch_);
+	launch_ = proxy_launch_of(deps_.config, facts_, launch_);
 	const std::uint64_t earlier_restarts = supervisor_->restart_count();
 	supervisor_->tick();
 	if (!client_)

@@ -365,7 +365,7 @@ void ServicePlane::add_metrics(MetricsPage &page) const
 
 Result<> uninstall_service_plane(const Config &config)
 {
-	PollerProcess process = proxy_launch_of(config, {}).process;
+	PollerProcess process = proxy_process_of(config);
 	for (int i = 0; i < proxy_stop_step_count && process.lock_is_held(); i++) {
 		if (const auto pid = process.holder()) // A proxy that is still starting has none yet.
 			process.signal(*pid, i < proxy_stop_step_count / 2 ? SIGTERM : SIGKILL);
