@@ -28,6 +28,11 @@ function(nw_timing)
 	set_tests_properties(${ARGN} PROPERTIES RUN_SERIAL ON)
 endfunction()
 
+# nw_mostly_waits(TEST…): these tests use little CPU time, so one of them runs in addition to the other live tests.
+function(nw_mostly_waits)
+	set_property(TEST ${ARGN} APPEND PROPERTY LABELS waits)
+endfunction()
+
 # nw_generic_mode(TEST…): the XDP mode does not matter to these tests, and generic mode halves the verifier's work.
 function(nw_generic_mode)
 	set_property(TEST ${ARGN} APPEND PROPERTY ENVIRONMENT NW_PORT_MODE=generic)

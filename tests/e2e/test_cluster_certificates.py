@@ -11,6 +11,7 @@ from pathlib import Path
 
 from lab.alerts import await_alert
 from lab.appliance import ALLOW_ALL, BINARIES, Process, eventually, main, measured
+from lab.certificates import openssl
 from lab.cluster import Cluster, ClusterTest, Pings, Writer
 from lab.hosts import FAR, TcpServer, answer_lines, ask
 from lab.surroundings import Surroundings
@@ -27,8 +28,7 @@ def state_of(node):
 def certificate(node):
     """Its serial number."""
     path = state_of(node) / "cluster" / "tls" / "node.crt"
-    return subprocess.run(["openssl", "x509", "-in", path, "-noout", "-serial"], capture_output=True, text=True,
-                          check=True).stdout.strip()
+    return openssl("x509", "-in", path, "-noout", "-serial").strip()
 
 
 def uuid_of(node):
@@ -160,7 +160,7 @@ class ShortLives(ClusterTest):
         self.assertNotEqual(new, old)
         for node in self.nodes:
             tls = state_of(node) / "cluster" / "tls"
-            eventually(lambda tls=tls: subprocess.run(["openssl", "verify", "-CAfile", tls / "ca.crt", tls / "node.crt"],
+            eventually(lambda tls=tls: subprocess.run(["openssl", "verify", "-no-CApath", "-no-CAstore", "-CAfile", tls / "ca.crt", tls / "node.crt"],
                                                       capture_output=True).returncode == 0, "certificate and CA fit")
             eventually(lambda tls=tls: (tls / "ca.crt").read_text().count("BEGIN") == 1, "its file holds one CA too")
         measured(f"the CA was replaced in {took:.1f} s, its leader killed and back meanwhile; "

@@ -135,6 +135,7 @@ class Process:
 
 class Appliance:
     falls_back = False  # A test sets it if its ports ask for native mode and cannot have it.
+    is_gateway = True  # With `ports=[]`, it has no client and no internet.
     _expected_mode = None
 
     def __init__(self, name, form="two-arm", policy=None, start=True, **dataplane):
@@ -156,6 +157,9 @@ class Appliance:
             "paths": {"state": str(self.directory / "state"), "run": str(self.directory / "run"),
                       "bpffs": str(self.bpffs)},
         }
+        if dataplane.get("ports") == []:
+            self.is_gateway = False
+            del self.config["dataplane"]
         self.daemon = None
         self._policy, self._start = policy or ALLOW_ALL, start
 
@@ -164,10 +168,14 @@ class Appliance:
         self._lock = open(SCRATCH / f"{self.prefix}.lock", "w")
         fcntl.flock(self._lock, fcntl.LOCK_EX)  # another run on this machine has the same names
         try:
-            self._remove()
+            if self.directory.exists():  # A killed run has left it.
+                self._remove()
             _alive.add(self)
             self.directory.mkdir()
-            shell(f"nw_topology_up {self.prefix} {self.form}; nw_bpffs_up {self.bpffs.parent}")
+            if self.is_gateway:
+                shell(f"nw_topology_up {self.prefix} {self.form}; nw_bpffs_up {self.bpffs.parent}")
+            else:
+                shell(f"nw_namespace {self.gate.namespace}")
             if self._start:
                 self.start()
                 self.apply(self._policy)

@@ -1,6 +1,7 @@
 """Makes the keys and certificates of tests and benchmarks with the openssl program."""
 import hashlib
 import itertools
+import os
 import ssl
 import subprocess
 import tempfile
@@ -27,7 +28,9 @@ class Certificate:
 
 
 def openssl(*words: object, **more) -> str:
-    return subprocess.run(["openssl", *map(str, words)], capture_output=True, text=True, check=True, **more).stdout
+    """Runs without the machine's trust store, which `openssl x509` would take longer to parse than to do its work."""
+    environment = os.environ | {"SSL_CERT_FILE": os.devnull}
+    return subprocess.run(["openssl", *map(str, words)], env=environment, capture_output=True, text=True, check=True, **more).stdout
 
 
 def alternative_names(names: Sequence[str]) -> str:

@@ -156,7 +156,7 @@ class Fleet(contextlib.ExitStack):
         return str(made.path), str(made.key)
 
     def _machine(self, role: str, ca_key: str, ports: bool, node_id: str = "") -> Machine:
-        machine = self.enter_context(Machine(self.name, len(self.machines) + 1))
+        machine = self.enter_context(Machine(self.name, len(self.machines) + 1, **({} if ports else {"ports": []})))
         self.machines.append(machine)
         machine.attach(self.switch.namespace, self.token)
         certificate, key = self.certify(machine.address, node_id)
@@ -167,8 +167,6 @@ class Fleet(contextlib.ExitStack):
         if ports:
             for port in (WEB, OTHER):
                 self.callback(TcpServer(machine.internet, port, answer_lines).close)
-        else:
-            del machine.config["dataplane"]
         return machine
 
     def control_plane(self, ports: bool = False) -> Machine:

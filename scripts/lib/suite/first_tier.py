@@ -23,6 +23,12 @@ def batches(programs: list[Program]) -> tuple[Batch, Batch, Batch]:
             Batch("live", "dev", [each for each in others if "live" in each.labels], LIVE_JOBS))
 
 
+def split(batch: Batch, label: str, name: str) -> tuple[Batch, Batch]:
+    """The programs with the label, as the batch `name`, and the others."""
+    return (batch._replace(name=name, programs=[each for each in batch.programs if label in each.labels]),
+            batch._replace(programs=[each for each in batch.programs if label not in each.labels]))
+
+
 def unit(runner: Runner) -> None:
     runner.install("offline")
     runner.build("dev")
@@ -43,9 +49,12 @@ def functional(runner: Runner) -> None:
     install(runner)
     runner.build("dev")
     timing, offline, others = batches(runner.runnable([each for each in runner.programs("dev") if not each.labels & SECOND_TIER]))
-    with runner.testing(timing), runner.testing(offline):
+    live_timing, offline_timing = split(timing, "live", "live-timing")
+    waiting, busy = split(others, "waits", "waiting")
+    with runner.testing(live_timing), runner.testing(offline):
         runner.check("scripts/tidy", "--changed")
-    runner.test(others)
+    with runner.testing(offline_timing), runner.testing(waiting._replace(jobs=1)):
+        runner.test(busy)
 
 
 def variants(runner: Runner, in_qemu: bool) -> None:
