@@ -112,12 +112,12 @@ std::unique_ptr<spdlog::formatter> line_format(bool is_json)
 {
 	auto format = std::make_unique<spdlog::pattern_formatter>(spdlog::pattern_time_type::utc);
 	format->add_flag<Flag<add_priority>>('<');
-	format->add_flag<Flag<add_message<Escape::controls>>>('M');
+	format->add_flag<Flag<add_message<Escape::controls>>>('*');
 	format->add_flag<Flag<add_message<Escape::controls_and_quotes>>>('J');
 	format->set_pattern(text(
 		is_journal() ? "%<" : "",
 		is_json ? R"({"time":"%Y-%m-%dT%H:%M:%S.%eZ","level":"%l","program":"%n","message":"%J"})"
-			: "%n: %l: %M"));
+			: "%n: %l: %*"));
 	return format;
 }
 

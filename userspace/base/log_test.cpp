@@ -1,9 +1,11 @@
 // What a line of the log looks like, and what the environment has to say about it.
 #include "base/fd.h"
+#include "base/json_fields.h"
 #include "base/log.h"
 #include "base/log_level.h"
 #include "base/temporary_directory.h"
 #include "base/text.h"
+#include "base/timestamps.h"
 
 #include <doctest/doctest.h>
 
@@ -98,7 +100,9 @@ TEST_CASE("NEUWERK_LOG_FORMAT=json makes each line one JSON object")
 		log::open("json", log::Level::info);
 		log::error("a \"b\" \\ c\nd");
 	});
-	CHECK(line.starts_with(R"({"time":"2)"));
+	const auto fields = json_fields::object_of(line);
+	REQUIRE(fields);
+	CHECK(parse_time_ms(json_fields::text_member(*fields, "time").value_or("")).has_value());
 	CHECK(line.ends_with("Z\",\"level\":\"error\",\"program\":\"json\","
 			     "\"message\":\"a \\\"b\\\" \\\\ c\\nd\"}\n"));
 }
