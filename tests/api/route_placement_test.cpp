@@ -43,6 +43,7 @@ const std::map<Placement, std::vector<std::string_view>> expected_places = {
 			"DELETE /api/v1/service-accounts/{id}", "POST /api/v1/service-accounts/{id}/tokens",
 			"DELETE /api/v1/service-accounts/{id}/tokens/{token_id}",
 			"POST /api/v1/local/keys/rotate", "POST /api/v1/local/keys/{kid}/retire",
+			"POST /api/v1/local/root-key/rotate", "POST /api/v1/local/bundle-key/rotate", "POST /api/v1/local/api-ca/rotate",
 			"PUT /api/v1/settings/performance-mode", "PUT /api/v1/settings/threat-intel",
 			"PUT /api/v1/settings/tls-intercept-ca", "DELETE /api/v1/settings/tls-intercept-ca",
 			"POST /api/v1/settings/tls-intercept-ca/generate",

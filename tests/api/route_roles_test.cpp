@@ -80,6 +80,7 @@ const Audience audiences[] = {
 		"DELETE threats/silences/{id}"}},
 	{{"socket"}, {
 		"GET cluster/fleet", "GET local/keys", "POST local/keys/rotate", "POST local/keys/{kid}/retire",
+		"POST local/root-key/rotate", "POST local/bundle-key/rotate", "POST local/api-ca/rotate",
 		"POST local/login-links", "POST local/tokens"}},
 };
 // clang-format on

@@ -5,6 +5,7 @@ endif()
 nw_test(fleet_simulator_test
 	SOURCES world.cpp network.cpp admission_test.cpp cache_test.cpp confirm_test.cpp faults_test.cpp push_test.cpp relay_test.cpp
 		rollout_test.cpp adoption_test.cpp canary_test.cpp observations_test.cpp intermediates_test.cpp secrets_test.cpp
+		key_change_test.cpp
 	LINK nw_distribution)
 foreach(program swarm meddler)
 	add_executable(nw_${program} ${program}.cpp)

@@ -1,6 +1,8 @@
-// Serves the routes for signing keys and personal tokens, on the local socket only.
+// Serves the routes for signing keys, the API's CA and personal tokens, on the local socket only.
 #include "api/all_routes.h"
+#include "api/certificates/tls_material.h"
 #include "api/handling/handling.h"
+#include "base/crypto/pki.h"
 #include "base/log.h"
 #include "base/text.h"
 
@@ -29,6 +31,9 @@ constexpr std::string_view request_schema = R"({"type": "object", "properties": 
 }, "required": ["sub"]})";
 constexpr std::string_view token_schema =
 	R"({"type": "object", "properties": {"token": {"type": "string"}}})";
+constexpr std::string_view ca_schema = R"({"type": "object", "properties": {
+"certificate": {"type": "string", "description": "PEM"},
+"fingerprint": {"type": "string", "description": "SHA-256, hexadecimal"}}})";
 
 json::value value_of(const KeyInfo &key)
 {
@@ -54,6 +59,28 @@ Response rotate(Identity &identity, state::Session &session)
 {
 	const auto key = identity.rotate_key(session);
 	return key ? Response{.body = json::serialize(value_of(*key))} : error_response(key.error());
+}
+
+Route ca_route(Services &services)
+{
+	const auto replace = [&services](const Call &, state::Session &session) {
+		const auto pem = rotate_api_ca(services.store, session, services.sealing);
+		const auto facts = pem.and_then(crypto::certificate_facts);
+		if (!facts)
+			return error_response(facts.error());
+		return Response{.body = json::serialize(json::object{{"certificate", *pem},
+								     {"fingerprint", facts->fingerprint}})};
+	};
+	return {.method = Method::post,
+		.path = "/api/v1/local/api-ca/rotate",
+		.access = Access::local,
+		.reads = Reads::no_body,
+		.placement = Placement::leader,
+		.documentation =
+			{.tag = tag,
+			 .summary = "Replace the API's CA; clients that trust the former one keep working",
+			 .response = ca_schema},
+		.change = replace};
 }
 
 Response retire(Identity &identity, const Call &call, state::Session &session)
@@ -116,6 +143,7 @@ Response mint(Services &services, const Call &call)
 void add_keys_routes(Routes &routes, Services &services)
 {
 	Identity &identity = services.identity;
+	routes.push_back(ca_route(services));
 	routes.push_back({.method = Method::get,
 			  .path = "/api/v1/local/keys",
 			  .access = Access::local,

@@ -81,9 +81,10 @@ Response list_secrets(Services &services)
 		return error_response(stored.error());
 	boost::json::array list;
 	for (const state::Record &record : *stored)
-		list.push_back({{"name", record.key.substr(records::key::secrets.size())},
-				{"updated_at", format_time(record.changed_ms)},
-				{"hosts", boost::json::value_from(hosts_of_secret(services, record))}});
+		list.push_back(
+			{{"name", record.key.substr(records::key::secrets.size())},
+			 {"updated_at", format_time(records::written_ms(record.value, record.changed_ms))},
+			 {"hosts", boost::json::value_from(hosts_of_secret(services, record))}});
 	return {.body = boost::json::serialize(list)};
 }
 

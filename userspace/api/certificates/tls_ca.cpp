@@ -3,9 +3,11 @@
 
 #include "api/certificates/ca_records.h"
 #include "api/certificates/tls_dates.h"
+#include "base/crypto/ca_chain.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "base/crypto/pki.h"
+#include "store/state/feature_level.h"
 
 #include <utility>
 
@@ -16,6 +18,13 @@ namespace {
 constexpr const char *own_actor = "neuwerkd";
 constexpr std::string_view own_name = "Neuwerk API CA ";
 constexpr mode_t public_mode = 0644;
+constexpr std::size_t cross_certificate_limit_count = 4;
+
+// The name is unique, because clients may trust the CAs of several appliances.
+Result<crypto::Issued> create_own_ca()
+{
+	return crypto::create_ca(text(own_name, crypto::to_hex(crypto::random_bytes(4))), crypto::for_ever);
+}
 
 } // namespace
 
@@ -91,9 +100,7 @@ Result<crypto::Issued> HttpCa::find_or_create(bool replaces_lost_ca)
 		log::info(text("http tls: imported the CA of ", material_.ca_key_path,
 			       "; the file is not read again"));
 	} else {
-		// The name is unique, because clients may trust the CAs of several appliances.
-		ca = NW_TRY(crypto::create_ca(text(own_name, crypto::to_hex(crypto::random_bytes(4))),
-					      crypto::for_ever));
+		ca = NW_TRY(create_own_ca());
 	}
 	NW_TRY(store(**ca));
 	return std::move(**ca);
@@ -103,6 +110,42 @@ Result<> HttpCa::import()
 {
 	const auto ca = NW_TRY(read_ca(files_, "http tls", material_.ca_path, material_.ca_key_path));
 	return ca ? store(*ca) : Result<>{};
+}
+
+// A migration replaces the CA, and leaves a chain that belongs to the former one.
+Result<std::string> HttpCa::chain_of(const std::string &certificate)
+{
+	const auto chain = NW_TRY(store_.get(records::key::http_ca_chain));
+	if (!chain)
+		return "";
+	const auto first = crypto::certificate_facts(chain->value),
+		   ca = crypto::certificate_facts(certificate);
+	return first && ca && first->public_key == ca->public_key ? chain->value : "";
+}
+
+Result<std::string> HttpCa::rotate(state::Session &session)
+{
+	NW_TRY(state::require_level(store_, state::key_rotation_level, "a new API CA"));
+	const auto record = NW_TRY(store_.get(http_ca.certificate));
+	const auto former = NW_TRY(stored());
+	if (!record || !former)
+		return fail(ErrorKind::conflict,
+			    "API CA: there is none, because the API has your own certificate");
+	auto next = NW_TRY(create_own_ca());
+	auto chain = crypto::cross_sign(*former, next.certificate_pem);
+	if (!chain)
+		return fail(chain.error().kind,
+			    text("API CA: the current one cannot sign its successor: ", chain.error().what,
+				 ": install your own certificate instead"));
+	const auto earlier = crypto::read_certificates(NW_TRY(chain_of(former->certificate_pem)))
+				     .value_or(std::vector<crypto::CaCertificate>());
+	for (std::size_t i = 0; i < std::min(earlier.size(), cross_certificate_limit_count - 1); i++)
+		*chain += earlier[i].pem;
+	auto operations = NW_TRY(ca_records(http_ca, next, sealing_));
+	operations.push_back(state::put(std::string(records::key::http_ca_chain), std::move(*chain)));
+	operations.push_back(state::require(record->key, record->revision));
+	NW_TRY(session.write(std::move(operations)));
+	return std::move(next.certificate_pem);
 }
 
 Result<> HttpCa::publish(const std::string &certificate)

@@ -3,6 +3,7 @@
 
 #include "api/certificates/tls_material.h"
 #include "base/files.h"
+#include "store/state/session.h"
 
 #include <optional>
 #include <string>
@@ -25,6 +26,10 @@ public:
 	[[nodiscard]] Result<crypto::Issued> find_or_create(bool replaces_lost_ca = false);
 	// Stores the CA if the files hold both certificate and key.
 	[[nodiscard]] Result<> import();
+	// Returns the cross-certificates that lead from the former CAs to this one, as PEM.
+	[[nodiscard]] Result<std::string> chain_of(const std::string &certificate);
+	// See rotate_api_ca().
+	[[nodiscard]] Result<std::string> rotate(state::Session &session);
 	// Writes the stored certificate to ca.crt.
 	[[nodiscard]] Result<> publish(const std::string &certificate);
 

@@ -137,7 +137,8 @@ Result<> TlsDirectory::certify(const std::string &key, const crypto::Certificate
 		crypto::certify_server(ca, key, leaf_name, names, leaf_validity(options_.now_s, old));
 	if (!leaf)
 		return fail(leaf.error().kind, text("http tls: ", leaf.error().what));
-	NW_TRY(write_whole(files_, material_.certificate_path, *leaf, public_mode));
+	const std::string chain = NW_TRY(ca_.chain_of(ca.certificate_pem));
+	NW_TRY(write_whole(files_, material_.certificate_path, *leaf + chain, public_mode));
 	return ca_.publish(ca.certificate_pem);
 }
 
@@ -272,6 +273,13 @@ Result<TlsMaterial> prepare_tls(const TlsOptions &options, state::Store &store,
 Result<> renew_tls(const TlsOptions &options, state::Store &store, const crypto::SealingKey &sealing)
 {
 	return TlsDirectory(options, store, sealing).renew();
+}
+
+Result<std::string> rotate_api_ca(state::Store &store, state::Session &session,
+				  const crypto::SealingKey &sealing)
+{
+	SystemFiles files;
+	return HttpCa(files, {}, store, sealing, 0).rotate(session);
 }
 
 } // namespace neuwerk::api

@@ -3,7 +3,7 @@
 
 #include "base/result.h"
 #include "base/crypto/crypto.h"
-#include "store/state/state.h"
+#include "store/state/session.h"
 
 #include <cstdint>
 #include <string>
@@ -32,5 +32,9 @@ struct TlsOptions {
 // wrong clock. It changes nothing else, so a running server can call it repeatedly.
 [[nodiscard]] Result<> renew_tls(const TlsOptions &options, state::Store &store,
 				 const crypto::SealingKey &sealing);
+// Replaces the stored CA, and returns the new certificate. The former CA signs the new one before its key is
+// deleted, so clients that trust either accept the leaves that renew_tls() then issues.
+[[nodiscard]] Result<std::string> rotate_api_ca(state::Store &store, state::Session &session,
+						const crypto::SealingKey &sealing);
 
 } // namespace neuwerk::api

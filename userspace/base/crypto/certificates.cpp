@@ -48,6 +48,20 @@ Result<Issued> redate_ca(const Issued &ca, Validity validity)
 	return Issued{std::move(*certificate), ca.key_pem};
 }
 
+Result<std::string> cross_sign(const Issued &issuer, std::string_view certificate_pem)
+{
+	const auto pair = NW_TRY(ca_pair_of(issuer.certificate_pem, issuer.key_pem));
+	const auto certificate = NW_TRY(certificate_of_pem(certificate_pem));
+	X509 *signer = pair.certificate.get();
+	if (X509_get_pathlen(signer) >= 0)
+		return fail(ErrorKind::conflict, "its path length constraint forbids further CAs");
+	set_serial(certificate.get());
+	must(X509_set_issuer_name(certificate.get(), X509_get_subject_name(signer)), "X509_set_issuer_name");
+	if (X509_get0_subject_key_id(signer))
+		add_extension(certificate.get(), signer, NID_authority_key_identifier, "keyid:always");
+	return finish_certificate(certificate.get(), pair.key.get());
+}
+
 Result<Issued> issue_server_certificate(const Issued &ca, std::string_view common_name,
 					const std::vector<std::string> &names, Validity validity)
 {

@@ -4,6 +4,7 @@
 #include "base/result.h"
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -42,6 +43,14 @@ struct SigningKey {
 struct SealingKey {
 	std::string kid;
 	std::string secret; // 32 bytes
+	// For a key that can be replaced while it is in use. It returns the current secret and then the
+	// former ones, and `secret` is unused. seal() takes the current one, and unseal() tries all.
+	std::function<std::vector<std::string>()> generations = {};
+
+	[[nodiscard]] std::vector<std::string> secrets() const
+	{
+		return generations ? generations() : std::vector{secret};
+	}
 };
 [[nodiscard]] std::string seal(const SealingKey &key, std::string_view secret);
 // Fails with corrupt when the envelope does not open with this key: a wrong secret.key, or altered bytes.
@@ -66,6 +75,9 @@ inline constexpr Validity for_ever{0, 253'402'300'799};
 // The same name and key with other dates: certificates that the old one signed are good under the new one,
 // and the other way round.
 [[nodiscard]] Result<Issued> redate_ca(const Issued &ca, Validity validity);
+// Returns `certificate_pem` as signed by `issuer`, so that a client that trusts only the issuer accepts what
+// this CA signs.
+[[nodiscard]] Result<std::string> cross_sign(const Issued &issuer, std::string_view certificate_pem);
 // `names`: IP literals become iPAddress, everything else dNSName.
 [[nodiscard]] Result<Issued> issue_server_certificate(const Issued &ca, std::string_view common_name,
 						      const std::vector<std::string> &names,

@@ -49,6 +49,31 @@ std::optional<Parts> parts_of(std::string_view envelope)
 	return parts;
 }
 
+// Returns whether anything was replaced. The parser has limited the depth.
+bool replace_in(boost::json::value &value, const ReplaceEnvelope &replace)
+{
+	if (const auto *written = value.if_string()) {
+		const auto replaced = parts_of(*written) ? replace(std::string(*written)) : std::nullopt;
+		if (replaced)
+			value = *replaced;
+		return replaced.has_value();
+	}
+	if (value.is_object() && value.get_object().contains("ciphertext")) {
+		const auto replaced = replace(boost::json::serialize(value));
+		if (replaced)
+			value = boost::json::parse(*replaced);
+		return replaced.has_value();
+	}
+	bool is_changed = false;
+	if (auto *fields = value.if_object())
+		for (auto &field : *fields)
+			is_changed |= replace_in(field.value(), replace);
+	else if (auto *items = value.if_array())
+		for (auto &item : *items)
+			is_changed |= replace_in(item, replace);
+	return is_changed;
+}
+
 } // namespace
 
 std::string seal(const SealingKey &key, std::string_view secret)
@@ -56,7 +81,7 @@ std::string seal(const SealingKey &key, std::string_view secret)
 	const std::string salt = random_bytes(salt_bytes);
 	const std::string nonce = random_bytes(nonce_bytes);
 	const std::string ciphertext =
-		aead_seal(hkdf_sha256(salt, key.secret, info, secret_bytes), nonce, {}, secret);
+		aead_seal(hkdf_sha256(salt, key.secrets().front(), info, secret_bytes), nonce, {}, secret);
 	return boost::json::serialize(boost::json::object{{"kid", key.kid},
 							  {"salt", to_base64(salt)},
 							  {"nonce", to_base64(nonce)},
@@ -72,12 +97,21 @@ Result<std::string> unseal(const SealingKey &key, std::string_view envelope)
 	if (parts->kid != key.kid)
 		return fail(ErrorKind::corrupt, text("sealed secret: sealed with key ", parts->kid,
 						     ", not with ", key.kid, ": another secret.key"));
-	auto plain = aead_open(hkdf_sha256(parts->salt, key.secret, info, secret_bytes), parts->nonce, {},
-			       parts->ciphertext);
-	if (!plain)
-		return fail(ErrorKind::corrupt, text("sealed secret: does not open with key ", key.kid,
-						     ": another secret.key, or altered bytes"));
-	return std::move(*plain);
+	for (const std::string &secret : key.secrets())
+		if (auto plain = aead_open(hkdf_sha256(parts->salt, secret, info, secret_bytes), parts->nonce,
+					   {}, parts->ciphertext))
+			return std::move(*plain);
+	return fail(ErrorKind::corrupt, text("sealed secret: does not open with key ", key.kid,
+					     ": another secret.key, or altered bytes"));
+}
+
+std::string replace_envelopes(std::string record, const ReplaceEnvelope &replace)
+{
+	if (record.find("ciphertext") == std::string::npos)
+		return record;
+	boost::system::error_code error;
+	boost::json::value parsed = boost::json::parse(record, error);
+	return !error && replace_in(parsed, replace) ? boost::json::serialize(parsed) : record;
 }
 
 } // namespace neuwerk::crypto

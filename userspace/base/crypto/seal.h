@@ -42,6 +42,11 @@ struct AgreementKey {
 // 32 bytes. Fails with invalid_argument for a public key of the wrong length or of small order.
 [[nodiscard]] Result<std::string> agree(std::string_view private_key, std::string_view peer_public_key);
 
+// Calls `replace` for each envelope of seal() in a record. The record is an envelope, or JSON that has them
+// as objects or as strings. A result of nullopt keeps that envelope.
+using ReplaceEnvelope = std::function<std::optional<std::string>(const std::string &envelope)>;
+[[nodiscard]] std::string replace_envelopes(std::string record, const ReplaceEnvelope &replace);
+
 // Overwrites before it clears; what the optimiser sees as dead it must write.
 void wipe(std::string &secret);
 

@@ -5,6 +5,7 @@
 //   history/1 … history/3          the previous bundles, the newest first
 //   signing_key, directives        as received from the node's parents
 //   signing_key.previous           the key of the bundles from before a key change
+//   key_changes                    see key_changes.h
 //   trust, control_planes          see trust_list.h
 //   fallback                       see confirm_timer.h
 //   baseline                       see denial_meter.h

@@ -3,10 +3,13 @@
 
 #include "base/text.h"
 #include "base/timestamps.h"
+#include "cluster/distribution/key_changes.h"
 
 namespace neuwerk::distribution {
 
 namespace {
+
+constexpr std::string_view key_changes_file = "key_changes";
 
 tl::unexpected<v1::BundleRefusal> not_confirmed(const v1::Release &release)
 {
@@ -26,7 +29,11 @@ void BundleManager::restore(const Enforce &enforce, std::int64_t now_ms)
 	};
 	directives_ = cache_.directives();
 	timer_.load(cache_);
-	if (key_.empty())
+	if (!key_changes_.ParseFromString(cache_.read_file(key_changes_file)))
+		key_changes_.Clear();
+	if (is_key_configured())
+		key_ = follow_key_changes(configured_key_, key_changes_);
+	else
 		key_ = cache_.signing_key()
 			       .or_else([&](const Error &error) { note(error.what); })
 			       .value_or("");
@@ -131,9 +138,10 @@ Checked<> BundleManager::activate(Bundle bundle, const Enforce &enforce)
 }
 
 Checked<> BundleManager::adopt(v1::SignedBundle wire, const std::string &new_key, std::int64_t now_ms,
-			       const Enforce &enforce)
+			       const Enforce &enforce, const v1::KeyChanges &changes)
 {
-	const std::string key = new_key.empty() || is_key_configured_ ? key_ : new_key;
+	const std::string key =
+		new_key.empty() || is_key_configured() ? follow_key_changes(key_, changes) : new_key;
 	auto bundle = NW_TRY(verify_bundle(std::move(wire), key));
 	if (bundle.wire.document().empty() && active_) {
 		bundle.wire.set_document(active_->wire.document());
@@ -157,9 +165,23 @@ Checked<> BundleManager::adopt(v1::SignedBundle wire, const std::string &new_key
 	if (is_unconfirmed && !is_known)
 		timer_.start(active_->manifest, previous.get(), now_ms);
 	key_ = key;
+	keep_key_changes(changes);
 	has_former_signature_ = false;
 	floor_ = release;
 	return {};
+}
+
+// A parent must not make the node return to its configured key at the next start. If it withholds the earlier
+// changes, the node extends those that it has.
+void BundleManager::keep_key_changes(const v1::KeyChanges &changes)
+{
+	if (!is_key_configured() || follow_key_changes(configured_key_, changes) == key_) {
+		key_changes_ = changes;
+	} else if (const std::string reached = follow_key_changes(configured_key_, key_changes_);
+		   reached != key_) {
+		key_changes_ = valid_key_changes(configured_key_, key_changes_);
+		key_changes_.MergeFrom(valid_key_changes(reached, changes));
+	}
 }
 
 void BundleManager::direct(const v1::Directives &directives)
@@ -172,8 +194,12 @@ void BundleManager::save(std::int64_t now_ms)
 {
 	Result<> written = timer_.save(cache_);
 	if (written && active_ && saved_ != active_) {
-		written = cache_.pin_signing_key(key_).and_then(
-			[&] { return cache_.save(*active_, saved_.get(), now_ms); });
+		if (const std::string changes = key_changes_.SerializeAsString();
+		    changes != cache_.read_file(key_changes_file))
+			written = cache_.write_file(key_changes_file, changes);
+		written = written.and_then([this] { return cache_.pin_signing_key(key_); }).and_then([&] {
+			return cache_.save(*active_, saved_.get(), now_ms);
+		});
 		if (written) {
 			saved_ = active_;
 			read_error_.clear();

@@ -20,7 +20,7 @@ class BundleManager {
 public:
 	// An empty `signing_key` selects the key that is pinned in the cache, now or later.
 	BundleManager(BundleCache cache, std::string signing_key)
-	    : cache_(std::move(cache)), key_(std::move(signing_key)), is_key_configured_(!key_.empty())
+	    : cache_(std::move(cache)), configured_key_(std::move(signing_key)), key_(configured_key_)
 	{
 	}
 
@@ -35,9 +35,9 @@ public:
 		return timer_.awaits(active_.get());
 	}
 	// `new_key`, unless it is empty, verifies the bundle and then replaces the pinned key. It never
-	// replaces a configured key.
+	// replaces a configured key. Otherwise the key is the one to which `changes` lead.
 	[[nodiscard]] Checked<> adopt(v1::SignedBundle wire, const std::string &new_key, std::int64_t now_ms,
-				      const Enforce &enforce);
+				      const Enforce &enforce, const v1::KeyChanges &changes = {});
 	void direct(const v1::Directives &directives);
 	// Writes unsaved changes to the cache. A full disk does not prevent a policy from being enforced.
 	void save(std::int64_t now_ms);
@@ -57,7 +57,11 @@ public:
 	}
 	[[nodiscard]] bool is_key_configured() const
 	{
-		return is_key_configured_;
+		return !configured_key_.empty();
+	}
+	[[nodiscard]] const v1::KeyChanges &key_changes() const // that lead to key()
+	{
+		return key_changes_;
 	}
 	// After a key change, the cached bundle stays active until one with the new signature arrives.
 	[[nodiscard]] bool has_former_signature() const
@@ -83,11 +87,13 @@ private:
 	[[nodiscard]] std::shared_ptr<const Bundle> find_bundle(std::uint64_t hash) const;
 	[[nodiscard]] Checked<> check_age(const v1::Manifest &manifest, std::int64_t now_ms) const;
 	[[nodiscard]] Checked<> activate(Bundle bundle, const Enforce &enforce);
+	void keep_key_changes(const v1::KeyChanges &changes);
 
 	BundleCache cache_;
 	ConfirmTimer timer_;
-	std::string key_;
-	bool is_key_configured_, has_former_signature_ = false;
+	std::string configured_key_, key_;
+	v1::KeyChanges key_changes_;
+	bool has_former_signature_ = false;
 	v1::Release floor_; // the newest release that was ever active, according to the cache
 	std::shared_ptr<const Bundle> active_, saved_, stable_;
 	v1::Directives directives_;

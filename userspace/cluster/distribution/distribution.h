@@ -9,5 +9,6 @@
 #include "cluster/distribution/bundle.h"
 #include "cluster/distribution/bundle_cache.h"
 #include "cluster/distribution/distributor.h"
+#include "cluster/distribution/key_changes.h"
 #include "cluster/distribution/rollout.h"
 #include "cluster/distribution/subscriber.h"

@@ -223,6 +223,8 @@ void Distributor::send_welcome(Stream &stream)
 	welcome.set_is_cut_off(welcome_.is_cut_off());
 	welcome.set_signing_key(welcome_.signing_key());
 	welcome.set_adopts(welcome_.adopts());
+	if (welcome_.key_changes().changes_size() != 0)
+		*welcome.mutable_key_changes() = welcome_.key_changes();
 	welcome.set_finding_limit(std::min(welcome_.finding_limit(), finding_limit_));
 	if (announced_ca_)
 		welcome.mutable_interception_ca()->set_fingerprint(*announced_ca_);

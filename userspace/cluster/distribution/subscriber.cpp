@@ -4,6 +4,7 @@
 #include "base/previous_release.h"
 #include "base/printable.h"
 #include "base/text.h"
+#include "cluster/distribution/key_changes.h"
 
 #include <utility>
 
@@ -268,10 +269,16 @@ void Subscriber::received(v1::ControlMessage message)
 		deps_.relay->send_intermediate(message.intermediate());
 }
 
+// After a rotation, the node keeps its key until the first bundle with the new signature is active.
+std::string Subscriber::expected_key() const
+{
+	return follow_key_changes(deps_.keeper.key(), welcome_->key_changes());
+}
+
 // A node without a key trusts the same one as for its first bundle.
 void Subscriber::take_lists(const v1::ListsUpdate &update)
 {
-	const std::string &key = deps_.keeper.key().empty() ? welcome_->signing_key() : deps_.keeper.key();
+	const std::string key = deps_.keeper.key().empty() ? welcome_->signing_key() : expected_key();
 	auto taken = lists_.take(update, key, trust_.is_control_plane(deps_.uplink.parent_key()));
 	const bool is_forged = !taken && taken.error().kind == ErrorKind::corrupt && !key.empty();
 	status_.lists_error = is_forged ? taken.error().what : "";
@@ -320,7 +327,7 @@ void Subscriber::welcomed(v1::Welcome welcome)
 // A parent that is cut off or newly installed may know less than this node, so its directives are ignored.
 void Subscriber::apply_welcome()
 {
-	const std::string &ours = deps_.keeper.key(), &theirs = welcome_->signing_key();
+	const std::string ours = expected_key(), &theirs = welcome_->signing_key();
 	status_.has_foreign_parent = !ours.empty() && !theirs.empty() && ours != theirs;
 	status_.has_current_scopes =
 		!status_.has_foreign_parent && (!welcome_->is_cut_off() || welcome_->depth() == 0);
@@ -393,8 +400,9 @@ void Subscriber::take(v1::SignedBundle wire)
 			status_.deferral = error.kind == ErrorKind::not_found ? error.what : "";
 		});
 	};
-	auto adopted =
-		deps_.keeper.adopt(wire, takes_key ? welcome_->signing_key() : "", deps_.now_ms(), enforce);
+	const std::string former_key = deps_.keeper.key();
+	auto adopted = deps_.keeper.adopt(wire, takes_key ? welcome_->signing_key() : "", deps_.now_ms(),
+					  enforce, welcome_->key_changes());
 	if (!status_.deferral.empty() && !target_->is_neighbour) { // A refusal would abort a roll-out.
 		deferred_ = std::move(wire);
 		deferred_due_ = deps_.clock.now() + deferral_retry;
@@ -404,11 +412,12 @@ void Subscriber::take(v1::SignedBundle wire)
 	status_.report.clear_refusal();
 	distrusted_since_.reset();
 	if (adopted) {
-		if (takes_key && status_.is_connected) {
+		if (deps_.keeper.key() != former_key && status_.is_connected) {
 			trust_.clear();
 			status_.trust.reset();
 			apply_welcome();
 		}
+		pass_on_welcome();
 		pass_on_bundle();
 		save();
 	} else {
@@ -486,6 +495,7 @@ void Subscriber::pass_on_welcome()
 	welcome.set_finding_limit(status_.finding_limit);
 	welcome.set_is_cut_off(status_.cut_off_since.has_value());
 	*welcome.mutable_directives() = deps_.keeper.directives();
+	*welcome.mutable_key_changes() = deps_.keeper.key_changes();
 	deps_.relay->welcome_with(std::move(welcome));
 	deps_.relay->announce_ca(status_.interception_ca);
 }

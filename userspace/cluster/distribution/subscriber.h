@@ -128,6 +128,7 @@ private:
 	void apply_trust();
 	void apply_secrets();
 	[[nodiscard]] bool is_adoptable() const;
+	[[nodiscard]] std::string expected_key() const;
 	void send_observations(Instant now);
 	void send_request(v1::IntermediateRequest request);
 	[[nodiscard]] Enforce metered();

@@ -112,7 +112,7 @@ Result<Download> BackupComponent::take(bool is_local)
 			return fail(current.error().kind,
 				    text(current.error().what, ": `neuwerkctl cluster backup --local` backs "
 							       "up this node's copy of the records"));
-	const auto root = NW_TRY(cluster::RootKey::of(cluster_.sealing().secret));
+	const auto root = NW_TRY(cluster::RootKey::of(cluster_.sealing().secrets().front()));
 	const auto copies = NW_TRY(root_key_copies(root));
 	const std::int64_t now_ms = unix_ms();
 	BackupMetadata facts{.created = format_time(now_ms),
@@ -123,7 +123,10 @@ Result<Download> BackupComponent::take(bool is_local)
 		facts.cluster_id = cluster_.membership()->identity().cluster_id;
 		facts.epoch = cluster_.membership()->identity().epoch;
 	}
-	return backups_.take(cluster_.store(), std::move(facts), root, copies, now_ms);
+	auto download = backups_.take(cluster_.store(), std::move(facts), root, copies, now_ms);
+	if (cluster_.sealing().secrets().front() != root.bytes())
+		return fail(ErrorKind::unavailable, "backup: the root key was replaced meanwhile: try again");
+	return download;
 }
 
 } // namespace neuwerk::daemon

@@ -63,6 +63,7 @@ inline constexpr std::string_view previous_intercept_key = "settings/tls_interce
 
 inline constexpr std::string_view http_ca_certificate = "http/ca/cert";
 inline constexpr std::string_view http_ca_key = "http/ca/envelope";
+inline constexpr std::string_view http_ca_chain = "http/ca/chain";
 
 inline constexpr std::string_view cluster_id = "cluster/id";
 inline constexpr std::string_view epoch = "cluster/epoch"; // absent: 1
@@ -76,6 +77,7 @@ inline constexpr std::string_view join_nonces = "cluster/join_nonces/";   // + n
 inline constexpr std::string_view bootstrap_uses = "cluster/token_uses/"; // + kid
 inline constexpr std::string_view member_reports = "cluster/reports/";    // + node UUID
 inline constexpr std::string_view blocks = "cluster/blocks/";             // + network
+inline constexpr std::string_view former_root_keys = "cluster/former_root_keys";
 inline constexpr std::string_view plan = "cluster/plan";
 inline constexpr std::string_view margin = "cluster/margin";
 
@@ -89,6 +91,7 @@ inline constexpr std::string_view ca_envelopes = "ca/envelope/"; // from the ear
 inline constexpr std::string_view distribution = "distribution/"; // prefix of the records about data planes
 inline constexpr std::string_view bundle_key = "distribution/key/envelope";
 inline constexpr std::string_view bundle_public_key = "distribution/key/public";
+inline constexpr std::string_view bundle_key_changes = "distribution/key/changes";
 inline constexpr std::string_view rollout_stage = "distribution/rollout";
 inline constexpr std::string_view rollback_mark = "distribution/rollback";
 inline constexpr std::string_view drained_nodes = "distribution/drained/"; // + node id
@@ -186,6 +189,7 @@ inline constexpr std::array kinds = {
 	Kind{key::previous_intercept_key,   "setting",                               Form::envelope, Maker::person,   false, true,  ""},
 	Kind{key::http_ca_certificate,      "CA of the HTTPS certificates",          Form::pem,      Maker::neuwerkd, true,  false, ""},
 	Kind{key::http_ca_key,              "private key of the HTTPS CA",           Form::envelope, Maker::neuwerkd, false, false, ""},
+	Kind{key::http_ca_chain,            "cross-certificates of the HTTPS CA",    Form::pem,      Maker::neuwerkd, true,  false, ""},
 	Kind{key::cluster_id,               "id of the cluster",                     Form::text,     Maker::neuwerkd, false, false, ""},
 	Kind{key::epoch,                    "cluster epoch, raised by a restore",    Form::number,   Maker::neuwerkd, false, false, ""},
 	Kind{key::feature_level,            "feature level of the oldest member",    Form::number,   Maker::neuwerkd, false, false, ""},
@@ -194,6 +198,7 @@ inline constexpr std::array kinds = {
 	Kind{key::revoked,                  "revoked node certificate",              Form::json,     Maker::neuwerkd, false, false, directory},
 	Kind{key::node_root_keys,           "root key, sealed to a node",            Form::sealed,   Maker::neuwerkd, false, false, ""},
 	Kind{key::token_root_keys,          "root key, sealed to a bootstrap token", Form::sealed,   Maker::neuwerkd, false, false, ""},
+	Kind{key::former_root_keys,         "root keys that were replaced",          Form::envelope, Maker::neuwerkd, false, false, ""},
 	Kind{key::join_nonces,              "nonce of a join request",               Form::text,     Maker::neuwerkd, false, false, ""},
 	Kind{key::bootstrap_uses,           "count of joins by a bootstrap token",   Form::number,   Maker::neuwerkd, false, false, ""},
 	Kind{key::plan,                     "membership change in progress",         Form::json,     Maker::neuwerkd, false, false, ""},
@@ -208,6 +213,7 @@ inline constexpr std::array kinds = {
 	Kind{key::ca_envelopes,             "CA of the earlier Rust implementation", Form::envelope, Maker::neuwerkd, false, false, ""},
 	Kind{key::bundle_key,               "key that signs bundles",                Form::envelope, Maker::neuwerkd, false, false, publisher},
 	Kind{key::bundle_public_key,        "public key that verifies bundles",      Form::text,     Maker::neuwerkd, true,  false, publisher},
+	Kind{key::bundle_key_changes,       "changes of the key that signs bundles", Form::binary,   Maker::neuwerkd, false, false, publisher},
 	Kind{key::rollout_stage,            "stage of a roll-out",                   Form::json,     Maker::neuwerkd, true,  false, publisher},
 	Kind{key::rollback_mark,            "rollback marker for data planes",       Form::json,     Maker::neuwerkd, true,  false, publisher},
 	Kind{key::drained_nodes,            "draining data plane",                   Form::text,     Maker::neuwerkd, true,  false, publisher},

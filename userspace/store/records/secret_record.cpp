@@ -39,4 +39,17 @@ std::optional<InjectedSecret> injected_secret_in(std::string_view content)
 	return secret;
 }
 
+std::int64_t written_ms(std::string_view envelope, std::int64_t changed_ms)
+{
+	const auto fields = json_fields::object_of(envelope).value_or(boost::json::object());
+	return json_fields::integer_member(fields, "written_ms").value_or(changed_ms);
+}
+
+std::string with_written_ms(std::string_view envelope, std::int64_t time_ms)
+{
+	auto fields = json_fields::object_of(envelope).value_or(boost::json::object());
+	fields["written_ms"] = time_ms;
+	return boost::json::serialize(fields);
+}
+
 } // namespace neuwerk::records

@@ -2,6 +2,7 @@
 #include "store/state/feature_level.h"
 
 #include "base/json_fields.h"
+#include "base/text.h"
 #include "store/records/records.h"
 
 #include <algorithm>
@@ -31,6 +32,14 @@ bool all_members_know(const Store &store, std::uint32_t level)
 bool all_data_planes_know(const Store &store, std::uint32_t level)
 {
 	return all_records_have(store, records::key::known_nodes, level);
+}
+
+Result<> require_level(const Store &store, std::uint32_t level, std::string_view action)
+{
+	if (all_members_know(store, level))
+		return {};
+	return fail(ErrorKind::conflict,
+		    text(action, " needs feature level ", level, ": upgrade the remaining members first"));
 }
 
 } // namespace neuwerk::state

@@ -5,6 +5,7 @@
 #include "controller/modes/distribution/node_problems.h"
 #include "proto/message_json.h"
 #include "store/records/records.h"
+#include "store/state/feature_level.h"
 
 namespace neuwerk::daemon {
 
@@ -227,6 +228,21 @@ Result<PolicyWritten> ControlPlane::roll_back(const std::string &author, const s
 Result<> ControlPlane::overrule(state::Session &session)
 {
 	return records_.overrule(session, gather().fleet);
+}
+
+Result<std::string> ControlPlane::rotate_signing_key(state::Session &session)
+{
+	NW_TRY(state::require_level(deps_.store, state::key_rotation_level, "a new signing key"));
+	if (!state::all_data_planes_know(deps_.store, state::key_rotation_level))
+		return fail(ErrorKind::conflict,
+			    "signing key: an older data plane would refuse a new one: upgrade it, "
+			    "or run `neuwerkctl nodes forget NODE`");
+	const auto now = NW_TRY(records_.published());
+	if (now.is_rolling_out())
+		return still_rolling_out(now, "");
+	if (now.confirmation)
+		return fail(ErrorKind::conflict, "signing key: run `neuwerkctl policy confirm` first");
+	return records_.rotate_signing_key(session);
 }
 
 bool ControlPlane::adopt_for_push(const std::string &author, bool is_repetition)

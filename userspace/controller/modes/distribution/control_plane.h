@@ -55,6 +55,7 @@ public:
 	[[nodiscard]] Result<PolicyWritten> roll_back(const std::string &author, const std::string &request);
 	// Forces the current revision on data planes that have a newer one.
 	[[nodiscard]] Result<> overrule(state::Session &session);
+	[[nodiscard]] Result<std::string> rotate_signing_key(state::Session &session); // the new public key
 	// Takes over the data planes of an earlier installation.
 	[[nodiscard]] Result<> adopt(const std::string &author);
 	// Adopts such data planes if none was adopted before, and returns whether it did. If no data plane is

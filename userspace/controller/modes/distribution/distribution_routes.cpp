@@ -101,6 +101,15 @@ Response roll_back_config(Services &services, ControlPlane &control_plane, const
 			       api::roll_back_checked(services, call, *revision, ""));
 }
 
+Response rotate_bundle_key(ControlPlane *plane, const Call &, state::Session &session)
+{
+	const auto key = plane->rotate_signing_key(session);
+	if (!key)
+		return error_response(key.error());
+	return {.body = boost::json::serialize(
+			boost::json::object{{"signing_key", crypto::to_base64(*key)}})};
+}
+
 Result<std::string> own_fleet_body(const ControlPlane &plane, const Call &call)
 {
 	using distribution::ObservedPart;
@@ -203,6 +212,11 @@ void add_fleet_changes(Routes &routes, Services &services, ControlPlane *control
 	    [&services, control_plane](const Call &call, state::Session &) {
 		    return adopt_fleet(services, *control_plane, call);
 	    });
+	add(Method::post, "/api/v1/local/bundle-key/rotate",
+	    {.summary = "Replace the key that signs bundles; data planes follow",
+	     .response = R"({"type": "object", "properties": {"signing_key": {"type": "string"}}})"},
+	    std::bind_front(rotate_bundle_key, control_plane))
+		.access = Access::local;
 	add(Method::post, "/api/v1/config/promote",
 	    {.summary = "Pass the current stage of a roll-out without waiting"},
 	    [control_plane](const Call &call, state::Session &) {

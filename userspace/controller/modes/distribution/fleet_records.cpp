@@ -159,16 +159,48 @@ std::string FleetRecords::public_key() const
 	return record ? crypto::from_base64(record->value).value_or("") : "";
 }
 
+Result<v1::KeyChanges> FleetRecords::key_changes() const
+{
+	v1::KeyChanges changes;
+	const auto record = NW_TRY(store_.get(records::key::bundle_key_changes));
+	if (record && !changes.ParseFromString(record->value))
+		return fail(ErrorKind::corrupt, text("record ", record->key, ": it is damaged"));
+	return changes;
+}
+
+std::vector<state::Operation> FleetRecords::put_signing_key(const crypto::SigningKey &key) const
+{
+	return {state::put(std::string(records::key::bundle_key), crypto::seal(sealing_, key.private_pkcs8)),
+		state::put(std::string(records::key::bundle_public_key), crypto::to_base64(key.public_key))};
+}
+
+Result<std::string> FleetRecords::rotate_signing_key(state::Session &session) const
+{
+	const auto former_record = NW_TRY(store_.get(records::key::bundle_key));
+	const auto mark = NW_TRY(store_.get(records::key::rollback_mark));
+	const auto former = NW_TRY(signing_key());
+	auto changes = NW_TRY(key_changes());
+	crypto::SigningKey next = crypto::generate_signing_key();
+	NW_TRY(distribution::add_key_change(changes, former, next.public_key));
+	auto operations = put_signing_key(next);
+	operations.insert(
+		operations.end(),
+		{state::require(std::string(records::key::bundle_key),
+				former_record ? former_record->revision : 0),
+		 state::require(std::string(records::key::rollback_mark), mark ? mark->revision : 0),
+		 state::put(std::string(records::key::bundle_key_changes), changes.SerializeAsString()),
+		 put_object(records::key::rollback_mark, {{"epoch", number_in(mark, "epoch")},
+							  {"count", number_in(mark, "count") + 1},
+							  {"adopts", number_in(mark, "adopts")}})});
+	NW_TRY(session.write(std::move(operations)));
+	return std::move(next.public_key);
+}
+
 Result<> FleetRecords::create_signing_key()
 {
-	const crypto::SigningKey made = crypto::generate_signing_key();
-	const std::string key(records::key::bundle_key);
-	const auto written =
-		store_.write({.operations = {state::require(key, 0),
-					     state::put(key, crypto::seal(sealing_, made.private_pkcs8)),
-					     state::put(std::string(records::key::bundle_public_key),
-							crypto::to_base64(made.public_key))},
-			      .actor = "neuwerkd"});
+	auto operations = put_signing_key(crypto::generate_signing_key());
+	operations.push_back(state::require(std::string(records::key::bundle_key), 0));
+	const auto written = store_.write({std::move(operations), "neuwerkd"});
 	return written || written.error().kind == ErrorKind::conflict ? Result<>()
 								      : tl::unexpected(written.error());
 }

@@ -46,8 +46,11 @@ public:
 	[[nodiscard]] Result<v1::Directives> directives() const;
 	[[nodiscard]] Result<crypto::SigningKey> signing_key() const; // not_found: none was needed yet
 	[[nodiscard]] std::string public_key() const;                 // empty: ditto
+	[[nodiscard]] Result<v1::KeyChanges> key_changes() const;
 
 	[[nodiscard]] Result<> create_signing_key(); // succeeds if one exists
+	// Returns the new public key. The current release counts as newer, so that it is sent again.
+	[[nodiscard]] Result<std::string> rotate_signing_key(state::Session &session) const;
 	[[nodiscard]] Result<> advance(const Published &from);
 	// Makes the current release newer than every release in `fleet`.
 	// With `adoption_s`, the current Unix time, it is also newer than every release of an earlier
@@ -57,6 +60,8 @@ public:
 	[[nodiscard]] static std::string key_of(Directive directive, std::string_view node_id);
 
 private:
+	[[nodiscard]] std::vector<state::Operation> put_signing_key(const crypto::SigningKey &key) const;
+
 	state::Store &store_;
 	PolicyRecords policies_;
 	crypto::SealingKey sealing_;

@@ -14,7 +14,8 @@ std::string key_advice(const v1::Report &report)
 	return text(report.is_key_configured() ? "its configuration names another signing key"
 					       : "it trusts another signing key, and does not know its "
 						 "parent's certificate as a control plane's",
-		    ": set its signing_key to the key in `neuwerkctl config hash`");
+		    ": set its signing_key to the key in `neuwerkctl config hash`",
+		    report.is_key_configured() ? ", and remove any file key_changes from its cache" : "");
 }
 
 } // namespace
@@ -52,6 +53,7 @@ Result<> mark_distrust(v1::Fleet &fleet, const FleetRecords &records)
 	if (!directives || !now)
 		return tl::unexpected(now ? directives.error() : now.error());
 	const std::string key = records.public_key();
+	const auto changes = NW_TRY(records.key_changes());
 	for (v1::FleetNode &node : *fleet.mutable_nodes()) {
 		const v1::Report &report = node.report();
 		node.set_is_revoked(
@@ -61,8 +63,11 @@ Result<> mark_distrust(v1::Fleet &fleet, const FleetRecords &records)
 			node.clear_is_awaited();
 		const bool is_being_adopted = now->adopts && report.is_adoptable() &&
 					      distribution::order(report.release(), now->release) < 0;
+		const bool is_following = report.refusal().code() != distribution::code::bad_signature &&
+					  std::ranges::count(changes.changes(), report.signing_key(),
+							     &v1::KeyChanges::Change::key) != 0;
 		if (!report.signing_key().empty() && report.signing_key() != key && !is_being_adopted &&
-		    !distribution::is_stale(node))
+		    !is_following && !distribution::is_stale(node))
 			node.set_key_mismatch(
 				text(distribution::code::bad_signature, ": ", key_advice(report)));
 	}

@@ -144,16 +144,26 @@ Result<> Publisher::publish_trust(const crypto::SigningKey &key)
 Result<> Publisher::publish()
 {
 	const auto key = NW_TRY(signing_key());
+	auto changes = NW_TRY(records_.key_changes());
 	auto directives = NW_TRY(records_.directives());
+	if (records_.public_key() != key.public_key)
+		return {}; // The key is being replaced, and the watch causes another call.
+	if (std::exchange(private_key_, key.private_pkcs8) != key.private_pkcs8) {
+		trust_.clear();
+		offered_lists_.clear();
+	}
 	NW_TRY(publish_trust(key)); // A node still receives its own revocation.
-	private_key_ = key.private_pkcs8;
 	welcome_.set_signing_key(key.public_key);
+	*welcome_.mutable_key_changes() = std::move(changes);
 	*welcome_.mutable_directives() = std::move(directives);
 	listener_.distributor.welcome_with(welcome_); // A revoked node must not get the offer.
 
 	const auto now = NW_TRY(records_.published());
 	// A rollback between the reads would make the revision that it ends look confirmed.
-	if (const auto again = records_.published(); again && again->record.revision != now.record.revision)
+	// After a new key, the release would get the former signature.
+	if (const auto again = records_.published();
+	    (again && again->record.revision != now.record.revision) ||
+	    records_.public_key() != key.public_key)
 		return {}; // The watch causes another call.
 	welcome_.set_adopts(now.adopts);
 	listener_.distributor.welcome_with(welcome_);

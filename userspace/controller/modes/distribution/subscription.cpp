@@ -244,7 +244,7 @@ void Subscription::tick()
 	if (const std::string &key = status_.report.signing_key();
 	    !key.empty() && key != now.report.signing_key())
 		log::warning(text("distribution: ", now.address,
-				  " has adopted this node; the signing key is now ",
+				  " has adopted this node or rotated its key; the signing key is now ",
 				  crypto::to_base64(now.report.signing_key())));
 	status_ = now;
 }

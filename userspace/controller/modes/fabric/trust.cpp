@@ -16,10 +16,11 @@ constexpr std::string_view warrant_label = "neuwerk fabric 1 warrant";
 
 } // namespace
 
+// The first root key gives the signer, because other clusters name it in their configuration.
 crypto::SigningKey signer_of(const crypto::SealingKey &sealing)
 {
 	return crypto::derive_signing_key(
-		crypto::hkdf_sha256("", sealing.secret, "neuwerk fabric 1 signer", seed_bytes));
+		crypto::hkdf_sha256("", sealing.secrets().back(), "neuwerk fabric 1 signer", seed_bytes));
 }
 
 v1::gossip::About about_of(const fabric::Member &member)

@@ -10,6 +10,7 @@
 #include "controller/modes/raft/member_labels.h"
 #include "controller/modes/raft/open_store.h"
 #include "controller/modes/raft/rollback_monitor.h"
+#include "controller/modes/raft/root_key_rotation.h"
 #include "controller/modes/raft/seed_monitor.h"
 #include "controller/diagnosis/metrics.h"
 #include "controller/recovery/recovery.h"
@@ -62,24 +63,48 @@ void ClusterNode::add_routes(api::Routes &routes, api::Services &services)
 	if (services.cluster)
 		services.peers.push_back(std::make_shared<api::RaftPeers>(*services.cluster));
 	api::add_cluster_routes(routes, services);
+	routes.push_back(root_key_route(std::bind_front(&ClusterNode::replace_root_key, this)));
 	const auto &gossip = context_.config.gossip;
 	routes.push_back(
 		api::member_labels_route(services, {gossip.node_name, gossip.zone, context_.version}));
 }
 
+const crypto::SealingKey &ClusterNode::sealing() const
+{
+	return root_keys_->sealing();
+}
+
+Result<RootKeyRotation> ClusterNode::replace_root_key(const std::string &actor)
+{
+	const std::scoped_lock lock(rotation_mutex_);
+	if (!membership_)
+		return rotate_root_key(store(), *root_keys_, std::nullopt, actor);
+	const auto tokens =
+		cluster::load_bootstrap_tokens(context_.files, context_.config.cluster->token_path);
+	if (!tokens && tokens.error().kind != ErrorKind::not_found)
+		return tl::unexpected(tokens.error());
+	return rotate_root_key(store(), *root_keys_, tokens.value_or(cluster::BootstrapTokens()), actor);
+}
+
 Result<> ClusterNode::open_store()
 {
 	NW_TRY(check_restored(context_.config));
-	local_key_ = NW_TRY(crypto::load_or_create_sealing_key(context_.config.paths.state + "/secret.key"));
-	if (!context_.config.cluster)
-		return open_standalone_store(context_, local_key_)
-			.map([this](std::unique_ptr<state::Store> store) {
-				standalone_store_ = std::move(store);
-			});
-	auto membership = NW_TRY(open_membership(context_, local_key_, [this](const Error &error) {
+	const std::string path = context_.config.paths.state + "/secret.key";
+	const auto file = NW_TRY(crypto::load_or_create_sealing_key(path));
+	if (!context_.config.cluster) {
+		auto store = NW_TRY(open_standalone_store(context_));
+		auto keys = std::make_unique<RootKeys>(
+			RootKeys::Dependencies{*store, context_.files, path, file});
+		NW_TRY(check_key(*store, keys->sealing()));
+		standalone_store_ = std::move(store);
+		root_keys_ = std::move(keys);
+		return {};
+	}
+	membership_ = NW_TRY(open_membership(context_, file, [this](const Error &error) {
 		set_damage(text(error.what, "; set aside, this node rejoins the cluster"));
 	}));
-	membership_ = std::move(membership);
+	root_keys_ = std::make_unique<RootKeys>(RootKeys::Dependencies{
+		store(), context_.files, path, file, [this] { return membership_->root_key(); }});
 	log::info(text("member of cluster ", membership_->identity().cluster_id, " as node ",
 		       membership_->identity().node_id));
 	return {};

@@ -12,7 +12,9 @@
 namespace neuwerk::daemon {
 
 struct Numbers;
+struct RootKeyRotation;
 class RollbackMonitor;
+class RootKeys;
 class SeedMonitor;
 
 class ClusterNode final : public Component {
@@ -36,10 +38,7 @@ public:
 	{
 		return membership_ ? membership_->store() : *standalone_store_;
 	}
-	[[nodiscard]] const crypto::SealingKey &sealing() const
-	{
-		return membership_ ? membership_->sealing() : local_key_;
-	}
+	[[nodiscard]] const crypto::SealingKey &sealing() const;
 	[[nodiscard]] identity::Identity &identity() const
 	{
 		return *identity_;
@@ -71,6 +70,7 @@ public:
 	}
 
 private:
+	[[nodiscard]] Result<RootKeyRotation> replace_root_key(const std::string &actor);
 	[[nodiscard]] Result<> open_store();
 	[[nodiscard]] Result<> open_records();
 	void watch_records();
@@ -82,14 +82,15 @@ private:
 
 	Context &context_;
 	PolicyComponent &policy_;
+	std::mutex rotation_mutex_;
 	mutable std::mutex damage_mutex_;
 	std::string damage_;
 	std::string node_id_;
-	crypto::SealingKey local_key_;
 	LeaderLog leader_log_;
 	std::unique_ptr<RollbackMonitor> rollback_;
 	std::unique_ptr<state::Store> standalone_store_;
 	std::unique_ptr<Membership> membership_;
+	std::unique_ptr<RootKeys> root_keys_;
 	std::optional<SettingsFollower> settings_;
 	std::shared_ptr<state::Store::Watch> policy_watch_, settings_watch_;
 	std::unique_ptr<identity::Identity> identity_;

@@ -128,7 +128,6 @@ Result<std::unique_ptr<Membership>> Membership::open(Options given)
 {
 	std::unique_ptr<Membership> self(new Membership);
 	self->now_ms_ = given.now_ms;
-	self->sealing_ = std::move(given.sealing);
 	const ClusterConfig &config = given.config;
 	cluster::MemberOptions options = member_options_of(config);
 	options.store = std::move(given.store);
@@ -144,7 +143,7 @@ Result<std::unique_ptr<Membership>> Membership::open(Options given)
 		return compare_clocks(ahead_ms).correction_ms;
 	};
 	options.certificate_life_s = config.certificate_life_s;
-	auto root = NW_TRY(cluster::RootKey::of(self->sealing_.secret));
+	auto root = NW_TRY(cluster::RootKey::of(given.sealing.secret));
 	options.root_key.emplace(std::move(root));
 	options.on_forwarded = [raw = self.get()](const cluster::ForwardedRequest &request) {
 		return raw->answer(request);
@@ -154,9 +153,13 @@ Result<std::unique_ptr<Membership>> Membership::open(Options given)
 	while (!self->member_->has_records())
 		if (!given.wait(records_period))
 			return fail(ErrorKind::unavailable, "stopped before the cluster's records came");
-	const auto key = NW_TRY(self->member_->root_key());
-	self->sealing_.secret = std::string(key.bytes());
+	NW_TRY(self->root_key());
 	return self;
+}
+
+Result<std::string> Membership::root_key() const
+{
+	return member_->root_key().map([](const cluster::RootKey &key) { return std::string(key.bytes()); });
 }
 
 Membership::~Membership()

@@ -51,11 +51,7 @@ public:
 	{
 		return member_->identity();
 	}
-	// Returns the cluster's key for secrets.
-	[[nodiscard]] const crypto::SealingKey &sealing() const
-	{
-		return sealing_;
-	}
+	[[nodiscard]] Result<std::string> root_key() const; // the cluster's current key for secrets
 	// This server answers forwarded requests. Without one they get 503.
 	void serve_forwarded(api::Server *server)
 	{
@@ -110,7 +106,6 @@ private:
 	std::string mismatch_;
 	bool mismatch_is_fault_ = false;
 	Duration election_timeout_{};
-	crypto::SealingKey sealing_;
 	std::unique_ptr<cluster::Member> member_; // last, because its threads call answer()
 };
 

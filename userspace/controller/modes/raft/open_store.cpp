@@ -21,23 +21,6 @@ constexpr Duration join_poll_period = std::chrono::milliseconds(10);
 // Opening the store writes a term, a vote and an entry to two WALs.
 constexpr std::uint64_t start_space_bytes = 1 << 20;
 
-// A standalone node with the records of a cluster needs their key. Otherwise it would encrypt new secrets
-// with a second key, and no backup would open.
-Result<> check_key(const state::Store &store, const crypto::SealingKey &sealing)
-{
-	const auto cluster_id = store.get(cluster::key::cluster_id);
-	const auto sealed = store.get(cluster::key::ca_key);
-	if (!cluster_id || !sealed)
-		return tl::unexpected(cluster_id ? sealed.error() : cluster_id.error());
-	const auto root = cluster::RootKey::of(sealing.secret);
-	if (!*cluster_id || !*sealed || (root && cluster::open_record(*root, **sealed)))
-		return {};
-	return fail(ErrorKind::invalid_argument,
-		    text("records: they belong to cluster ", (*cluster_id)->value,
-			 ", and secret.key cannot decrypt their secrets: put the section `cluster` back into "
-			 "the configuration"));
-}
-
 // A failed Raft write ends the process, so the store is not opened on a full disk. The WALs of a killed node
 // have preallocated space (docs/internals/decisions/0014-preallocated-wal.md).
 Result<> check_space(const std::string &directory)
@@ -99,8 +82,22 @@ Result<> provide_token(const Config &config, Files &files)
 
 } // namespace
 
-Result<std::unique_ptr<state::Store>> open_standalone_store(Context &context,
-							    const crypto::SealingKey &sealing)
+Result<> check_key(const state::Store &store, const crypto::SealingKey &sealing)
+{
+	const auto cluster_id = store.get(cluster::key::cluster_id);
+	const auto sealed = store.get(cluster::key::ca_key);
+	if (!cluster_id || !sealed)
+		return tl::unexpected(cluster_id ? sealed.error() : cluster_id.error());
+	const auto root = cluster::RootKey::of(sealing.secrets().front());
+	if (!*cluster_id || !*sealed || (root && cluster::open_record(*root, **sealed)))
+		return {};
+	return fail(ErrorKind::invalid_argument,
+		    text("records: they belong to cluster ", (*cluster_id)->value,
+			 ", and secret.key cannot decrypt their secrets: put the section `cluster` back into "
+			 "the configuration"));
+}
+
+Result<std::unique_ptr<state::Store>> open_standalone_store(Context &context)
 {
 	const auto options = NW_TRY(store_options(context));
 	NW_TRY(rename_empty_databases(options.directory));
@@ -108,9 +105,7 @@ Result<std::unique_ptr<state::Store>> open_standalone_store(Context &context,
 	run_blocking(context.loop, [&] { store = state::Store::open(options); });
 	if (!store && store.error().kind == ErrorKind::corrupt)
 		return fail(ErrorKind::corrupt, text(store.error().what, "; ", cluster::way_out));
-	if (!store)
-		return store;
-	return check_key(**store, sealing).map([&] { return std::move(*store); });
+	return store;
 }
 
 Result<std::unique_ptr<Membership>> open_membership(Context &context, const crypto::SealingKey &sealing,
