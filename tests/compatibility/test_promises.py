@@ -95,6 +95,8 @@ FORMATS = {
     "ipfix-flows": ("userspace/features/logs/records/flow_meter.cpp", "neuwerk ipfix flows "),
     "sock.position-1": ("userspace/controller/supervision/event_position.h", "position-"),
     "trust lists": ("userspace/cluster/distribution/trust_list", "neuwerk trust list "),
+    "`key_changes`": ("userspace/cluster/distribution/key_changes", "neuwerk key change "),
+    "former root keys": ("userspace/controller/modes/raft/root_keys", "neuwerk former root keys "),
     "`tls-flows/`": ("userspace/dataplane/inspector/", "slot_format = "),
     "`interception.key`": ("userspace/features/interception_ca/intermediates.h", "file_format = "),
     "secrets with hosts": ("userspace/store/records/secret_record", "injected_format = "),
