@@ -49,28 +49,31 @@ std::optional<Parts> parts_of(std::string_view envelope)
 	return parts;
 }
 
-// Returns whether anything was replaced. The parser has limited the depth.
-bool replace_in(boost::json::value &value, const ReplaceEnvelope &replace)
+// Other members can have a user's text, which must stay as it is even if it looks like an envelope.
+bool holds_envelope(std::string_view member)
 {
-	if (const auto *written = value.if_string()) {
-		const auto replaced = parts_of(*written) ? replace(std::string(*written)) : std::nullopt;
-		if (replaced)
-			value = *replaced;
-		return replaced.has_value();
-	}
-	if (value.is_object() && value.get_object().contains("ciphertext")) {
-		const auto replaced = replace(boost::json::serialize(value));
-		if (replaced)
-			value = boost::json::parse(*replaced);
-		return replaced.has_value();
+	return member == "private_key" || member == "sealed" || member.ends_with("_envelope");
+}
+
+// Returns whether anything was replaced. The parser has limited the depth.
+bool replace_in(boost::json::value &value, const ReplaceEnvelope &replace, bool may_be_envelope)
+{
+	if (may_be_envelope) {
+		const bool is_string = value.is_string();
+		const std::string written =
+			is_string ? std::string(value.get_string()) : boost::json::serialize(value);
+		if (const auto replaced = parts_of(written) ? replace(written) : std::nullopt) {
+			value = is_string ? boost::json::value(*replaced) : boost::json::parse(*replaced);
+			return true;
+		}
 	}
 	bool is_changed = false;
 	if (auto *fields = value.if_object())
 		for (auto &field : *fields)
-			is_changed |= replace_in(field.value(), replace);
+			is_changed |= replace_in(field.value(), replace, holds_envelope(field.key()));
 	else if (auto *items = value.if_array())
 		for (auto &item : *items)
-			is_changed |= replace_in(item, replace);
+			is_changed |= replace_in(item, replace, false);
 	return is_changed;
 }
 
@@ -111,7 +114,7 @@ std::string replace_envelopes(std::string record, const ReplaceEnvelope &replace
 		return record;
 	boost::system::error_code error;
 	boost::json::value parsed = boost::json::parse(record, error);
-	return !error && replace_in(parsed, replace) ? boost::json::serialize(parsed) : record;
+	return !error && replace_in(parsed, replace, true) ? boost::json::serialize(parsed) : record;
 }
 
 } // namespace neuwerk::crypto

@@ -43,7 +43,8 @@ struct AgreementKey {
 [[nodiscard]] Result<std::string> agree(std::string_view private_key, std::string_view peer_public_key);
 
 // Calls `replace` for each envelope of seal() in a record. The record is an envelope, or JSON that has them
-// as objects or as strings. A result of nullopt keeps that envelope.
+// as objects or as strings in members named `private_key`, `sealed` or `…_envelope`. A result of nullopt
+// keeps that envelope.
 using ReplaceEnvelope = std::function<std::optional<std::string>(const std::string &envelope)>;
 [[nodiscard]] std::string replace_envelopes(std::string record, const ReplaceEnvelope &replace);
 
