@@ -65,7 +65,7 @@ class Archive(unittest.TestCase):
 
     def test_it_needs_only_glibc_and_has_its_licences_and_version(self):
         from_system = set(re.findall(r"(\w+)\.so\S* => /(?!srv)", self.shell("ldd neuwerk/*bin/*")))
-        self.assertEqual(from_system - {"libm", "libresolv"}, {"libc"})
+        self.assertEqual(from_system - {"libdl", "libm", "libresolv"}, {"libc"})
         self.shell("grep -q openssl= neuwerk/licences/SOURCES && ls neuwerk/licences/{libssl3*,libdpdk-dev,crates/foca*/*}")
         version = self.shell("neuwerk/bin/neuwerkctl --version").split()[1]
         self.assertRegex(version, r"^0\.1\.0\+\d{14}\.g[0-9a-f]{8}")

@@ -64,7 +64,11 @@ def initramfs_for(kernel: Path, with_nat: bool, more_tools: tuple[str, ...] = ()
         programs.append(root / "usr/sbin" / name)
         output_of("strip", "-o", programs[-1], BINARIES / name)
     for library in set(re.findall(r"(/\S+) \(0x", output_of("ldd", *(each for each in programs if each.name != "wg-quick")))):
-        put(root, library, library)
+        if library.startswith(("/lib", "/usr/lib")):
+            put(root, library, library)
+        else:  # The compiler's own libraries. The guest has no ld.so.cache that would find them.
+            (root / "usr/lib").mkdir(exist_ok=True)
+            output_of("strip", "-o", root / "usr/lib" / Path(library).name, library)
     shutil.copytree(XDP_OBJECTS, root / XDP_OBJECTS.relative_to("/"))
     for path in BINARIES.parent.glob("bpf/*.bpf.o"):
         put(root, path, path.name)

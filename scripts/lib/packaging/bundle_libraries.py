@@ -8,7 +8,8 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[3]
-COMPILED_IN = ("libdpdk-dev", "libcli11-dev", "libexpected-dev")
+COMPILED_IN = ("libdpdk-dev", "libcli11-dev")
+CXX_LIBRARY = "libstdc++.so.6"  # It comes from the compiler, and is already in the tree.
 LICENCE_NAMES = ("LICEN", "COPYING", "COPYRIGHT", "NOTICE", "UNLICENSE")
 
 
@@ -23,7 +24,7 @@ def needed_libraries(programs: list[Path], architecture: str) -> set[Path]:
     found: set[Path] = set()
     unread = list(programs)
     while unread:
-        names = set(output_of("patchelf", "--print-needed", unread.pop()).split()) - glibc
+        names = set(output_of("patchelf", "--print-needed", unread.pop()).split()) - glibc - {CXX_LIBRARY}
         new = {next(folder / name for folder in folders if (folder / name).exists()) for name in names} - found
         found |= new
         unread += new
@@ -41,7 +42,8 @@ def copy_licences(packages: set[str], target: Path) -> None:
     for name in (package.partition(":")[0] for package in packages):
         shutil.copyfile(f"/usr/share/doc/{name}/copyright", target / name)
     sources = output_of("dpkg-query", "--show", "--showformat=${Package}: apt source ${source:Package}=${source:Version}\n", *packages)
-    (target / "SOURCES").write_text(f"The libraries are unchanged files of these packages. Each command downloads the source code.\n\n{sources}")
+    (target / "SOURCES").write_text(f"{CXX_LIBRARY} is part of GCC: https://gcc.gnu.org/releases.html has the source code.\n"
+                                    f"The other libraries are unchanged files of these packages. Each command downloads the source code.\n\n{sources}")
     for file in (ROOT / "build/crates").glob("*/*"):
         if file.is_file() and file.name.upper().startswith(LICENCE_NAMES):
             folder = target / "crates" / file.parent.name
@@ -51,7 +53,7 @@ def copy_licences(packages: set[str], target: Path) -> None:
 
 def bundle(tree: Path, architecture: str) -> None:
     programs = list(tree.glob("*bin/*"))
-    libraries = needed_libraries(programs, architecture)
+    libraries = needed_libraries([*programs, tree / "lib" / CXX_LIBRARY], architecture)
     for library in libraries:
         shutil.copyfile(library, tree / "lib" / library.name)
     # Unlike RUNPATH, RPATH also applies to the libraries' own dependencies.

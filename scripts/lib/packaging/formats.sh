@@ -6,8 +6,18 @@ export NW_COMPRESSION=${NW_COMPRESSION:-6}
 quietly() { "$@" >"$scratch/log" 2>&1 || { tail -n 30 "$scratch/log" >&2 && exit 1; }; }
 reproducible_tar() { tar --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner -c "$@"; }
 
+# copy_cxx_library DIRECTORY: the programs need the libstdc++ of their compiler, which is newer than Debian's.
+copy_cxx_library() {
+	local prefix=
+	[ "$arch" = "$native" ] || prefix=aarch64-linux-gnu-
+	mkdir -p "$1"
+	"${prefix}strip" --strip-unneeded -R .comment -o "$1/libstdc++.so.6" "$("${prefix}g++" -print-file-name=libstdc++.so.6)"
+	patchelf --remove-rpath "$1/libstdc++.so.6"
+	chmod 644 "$1/libstdc++.so.6"
+}
+
 pack_deb() {
-	mkdir -p "$scratch/deb/neuwerk"
+	copy_cxx_library "$scratch/deb/neuwerk"
 	cp -r userspace/packaging/debian "$scratch/deb/neuwerk/"
 	cat >"$scratch/deb/neuwerk/debian/changelog" <<END
 neuwerk ($version) $release; urgency=medium
@@ -30,6 +40,7 @@ make_relocatable_tree() {
 	install -D -m 644 $from/debian/neuwerk.sysusers "$tree/lib/sysusers.d/neuwerk.conf"
 	install -D -m 644 $from/debian/neuwerk.tmpfiles "$tree/lib/tmpfiles.d/neuwerk.conf"
 	install $from/archive/install "$tree/"
+	copy_cxx_library "$tree/lib"
 	python3 -B scripts/lib/packaging/bundle_libraries.py "$tree" "$arch"
 }
 
