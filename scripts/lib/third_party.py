@@ -28,7 +28,10 @@ HEAD = """\
 Neuwerk uses libraries from Debian, which provides their security updates. Their licences are in
 `/usr/share/doc/PACKAGE/copyright`.
 
-The exceptions are the Rust crates raft-rs and foca, and their dependencies. They come unmodified from crates.io.
+The packages, the archive and the images contain the libstdc++ of the GCC that built them. Its licence is the GPL 3 with the
+GCC Runtime Library Exception.
+
+The other exceptions are the Rust crates raft-rs and foca, and their dependencies. They come unmodified from crates.io.
 `cmake/rust/Cargo.lock` pins each version and its SHA-256 checksum. Debian updates do not cover these crates. To update
 one, change the lock file and rebuild.
 

@@ -277,9 +277,9 @@ class Tidy(unittest.TestCase):
         self.expect("prost 0.11.9 is not in " + LOCK_FILE)
 
     def test_a_crate_under_a_licence_that_is_not_allowed_is_named(self):
-        self.change(LICENCES, "| `slog` | 2.7.0 | MPL-2.0 OR MIT OR Apache-2.0 |", "| `slog` | 2.7.0 | MPL-2.0 |")
+        self.change(LICENCES, "| `slog` | 2.8.3 | MPL-2.0 OR MIT OR Apache-2.0 |", "| `slog` | 2.8.3 | MPL-2.0 |")
         self.expect("slog: the licence MPL-2.0 is not in the list")
-        self.change(LICENCES, "| 2.7.0 | MPL-2.0 |", "| 2.7.0 | MIT AND (GPL-2.0 OR MPL-2.0) |")
+        self.change(LICENCES, "| 2.8.3 | MPL-2.0 |", "| 2.8.3 | MIT AND (GPL-2.0 OR MPL-2.0) |")
         self.expect("slog: the licence MIT AND (GPL-2.0 OR MPL-2.0) is not in the list")
         self.change(LICENCES, "MIT AND (GPL-2.0 OR MPL-2.0)", "GPL-2.0 OR MIT AND Zlib")
         self.assertEqual(self.tidy()[0], 0)

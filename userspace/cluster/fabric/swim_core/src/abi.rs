@@ -29,15 +29,15 @@ unsafe fn borrow<'a>(data: *const u8, bytes: usize) -> &'a [u8] {
     }
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn nw_swim_new(me: &Identity, settings: &Settings) -> Box<Engine> {
     Box::new(Engine::new(*me, *settings))
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn nw_swim_free(_: Option<Box<Engine>>) {}
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn nw_swim_receive(
     core: &mut Engine,
     now_us: u64,
@@ -48,7 +48,7 @@ pub unsafe extern "C" fn nw_swim_receive(
     core.receive(now_us, from, unsafe { borrow(data, bytes) })
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn nw_swim_merge(
     core: &mut Engine,
     now_us: u64,
@@ -58,39 +58,39 @@ pub unsafe extern "C" fn nw_swim_merge(
     core.merge(now_us, unsafe { borrow(list, bytes) })
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn nw_swim_tick(core: &mut Engine, now_us: u64) {
     core.tick(now_us);
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn nw_swim_overtake(core: &mut Engine, generation: u32) {
     core.overtake(generation);
 }
 
 // The next four fail only where a header does not fit a packet, or a broadcast is empty or larger than one.
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn nw_swim_announce(core: &mut Engine, to: &Identity) {
     let _ = core.foca.announce(*to, &mut core.outbox);
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn nw_swim_broadcast(core: &mut Engine, data: *const u8, bytes: usize) {
     let _ = core.foca.add_broadcast(unsafe { borrow(data, bytes) });
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn nw_swim_push(core: &mut Engine) {
     let _ = core.foca.broadcast(&mut core.outbox);
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn nw_swim_leave(core: &mut Engine) {
     let _ = core.foca.leave_cluster(&mut core.outbox);
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn nw_swim_poll(core: &mut Engine, output: *mut Output) -> bool {
     let Some(next) = core.outbox.outputs.0.borrow_mut().pop_front() else {
         return false;
@@ -108,22 +108,22 @@ pub unsafe extern "C" fn nw_swim_poll(core: &mut Engine, output: *mut Output) ->
     true
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn nw_swim_deadline_us(core: &Engine) -> u64 {
     core.outbox.deadline_us()
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn nw_swim_self(core: &Engine) -> Identity {
     *core.foca.identity()
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn nw_swim_queued_broadcasts(core: &Engine) -> usize {
     core.foca.custom_broadcast_backlog()
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn nw_swim_members(core: &Engine, members: *mut Member, room: usize) -> usize {
     for (index, member) in core.foca.iter_membership_state().take(room).enumerate() {
         let (who, state) = (*member.id(), member.state() as u32);
@@ -132,7 +132,7 @@ pub unsafe extern "C" fn nw_swim_members(core: &Engine, members: *mut Member, ro
     core.foca.iter_membership_state().len()
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn nw_swim_list(core: &mut Engine, reader: u64, bytes: &mut usize) -> *const u8 {
     core.lent = core.list(reader);
     *bytes = core.lent.len();

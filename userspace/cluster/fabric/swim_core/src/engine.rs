@@ -1,11 +1,11 @@
 //! Configures foca, and implements the duties that need its timers and records.
 use crate::{
-    codec::{put_member, take_header, Codec, Roster},
+    codec::{Codec, Roster, put_member, take_header},
     identity::Identity,
     outbox::{Kind, Outbox, Outputs},
 };
 use foca::{Config, Foca, Member, Message, PeriodicParams, State, Timer};
-use rand::{rngs::SmallRng, SeedableRng};
+use rand::{SeedableRng, rngs::SmallRng};
 use std::{
     cell::RefCell,
     num::{NonZeroU8, NonZeroUsize},
@@ -43,7 +43,7 @@ fn config_for(member_count: usize) -> Config {
         // With the usual 4 log10(n), one refutation in 50 is lost at 30 members and 10 % loss.
         max_transmissions: NonZeroU8::new(15).expect("above 0"),
         suspect_to_down_after: Duration::from_secs(4).mul_f64((member_count as f64).log10().max(1.0)),
-        remove_down_after: Duration::from_secs(24 * 3600),
+        remove_down_after: Some(Duration::from_hours(24)),
         max_packet_size: count(PACKET_LIMIT_BYTES),
         notify_down_members: true,
         periodic_gossip: every(200, 3),

@@ -4,7 +4,7 @@
 //! A faulty or compromised member may be wrong in every field, and must not crash this process.
 use crate::abi::{self, Outcome};
 use raft::eraftpb::{Message, MessageType};
-use raft::{Raft, StateRole, INVALID_ID, INVALID_INDEX};
+use raft::{INVALID_ID, INVALID_INDEX, Raft, StateRole};
 
 /// No real term or index reaches this limit. Additions below it cannot overflow, and it fits SQLite's signed
 /// 64-bit integers.

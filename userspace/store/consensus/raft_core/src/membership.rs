@@ -1,6 +1,6 @@
 //! Encodes Raft configurations, and proposes and applies membership changes.
 use crate::abi::{self, Bytes, Outcome};
-use crate::node::{inside, Node};
+use crate::node::{Node, inside};
 use crate::report::{outcome_of, refuse, required};
 use prost::Message as _;
 use raft::eraftpb::{ConfChangeSingle, ConfChangeTransition, ConfChangeType, ConfChangeV2, ConfState};
@@ -144,7 +144,7 @@ fn try_out(node: &Node, change: &ConfChangeV2) -> raft::Result<()> {
 
 /// # Safety
 /// `node` is a node; `changes` points to `count` changes.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn nw_raft_propose_configuration(
     node: *mut Node,
     changes: *const abi::Change,
@@ -184,7 +184,7 @@ pub unsafe extern "C" fn nw_raft_propose_configuration(
 
 /// # Safety
 /// `node` is a node; the bytes of `change` can be borrowed; `configuration` can be written.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn nw_raft_apply_configuration(
     node: *mut Node,
     change: Bytes,
@@ -210,7 +210,7 @@ pub unsafe extern "C" fn nw_raft_apply_configuration(
 
 /// # Safety
 /// `node` is a node; `configuration` can be written.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn nw_raft_configuration(node: *mut Node, configuration: *mut Bytes) {
     unsafe {
         inside(node, |node| {

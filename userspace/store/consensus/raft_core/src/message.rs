@@ -80,7 +80,7 @@ unsafe fn entries_in(kind: MessageType, message: &abi::Message) -> Result<Vec<En
         MessageType::MsgAppend => {}
         MessageType::MsgPropose if entries.is_empty() => return Err("a proposal of nothing".to_string()),
         MessageType::MsgPropose if entries.iter().any(|entry| entry.kind != abi::COMMAND) => {
-            return Err("a change of the members, which only a leader proposes".to_string())
+            return Err("a change of the members, which only a leader proposes".to_string());
         }
         MessageType::MsgPropose => {}
         _ if entries.is_empty() => {}

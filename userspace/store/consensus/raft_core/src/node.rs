@@ -3,7 +3,7 @@ use crate::abi::{self, Bytes, Outcome};
 use crate::admission::admit;
 use crate::message::{command, message_in};
 use crate::ready::Outbox;
-use crate::report::{install_panic_hook, logger_of, outcome_of, refuse, replace_current, required, Listener};
+use crate::report::{Listener, install_panic_hook, logger_of, outcome_of, refuse, replace_current, required};
 use raft::eraftpb::{Message, MessageType};
 use raft::{Config, ProgressState, RawNode, ReadOnlyOption, Ready, SnapshotStatus, StateRole};
 use std::ptr;
@@ -70,7 +70,7 @@ fn config_of(options: &abi::Options) -> Config {
 
 /// # Safety
 /// Both pointers can be read; the callbacks of the storage can be called until the node is freed.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn nw_raft_create(
     options: *const abi::Options,
     storage: *const abi::Storage,
@@ -110,7 +110,7 @@ pub unsafe extern "C" fn nw_raft_create(
 
 /// # Safety
 /// `node` is a node, for the last time, or null.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn nw_raft_free(node: *mut Node) {
     if !node.is_null() {
         drop(unsafe { Box::from_raw(node) });
@@ -119,7 +119,7 @@ pub unsafe extern "C" fn nw_raft_free(node: *mut Node) {
 
 /// # Safety
 /// `node` is a node.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn nw_raft_tick(node: *mut Node) {
     unsafe {
         inside(node, |node| {
@@ -131,7 +131,7 @@ pub unsafe extern "C" fn nw_raft_tick(node: *mut Node) {
 
 /// # Safety
 /// `node` is a node.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn nw_raft_campaign(node: *mut Node) -> Outcome {
     unsafe {
         inside(node, |node| {
@@ -143,7 +143,7 @@ pub unsafe extern "C" fn nw_raft_campaign(node: *mut Node) -> Outcome {
 
 /// # Safety
 /// `node` is a node; everything that the message points to can be borrowed.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn nw_raft_step(node: *mut Node, message: *const abi::Message) -> Outcome {
     unsafe {
         inside(node, |node| {
@@ -161,7 +161,7 @@ pub unsafe extern "C" fn nw_raft_step(node: *mut Node, message: *const abi::Mess
 
 /// # Safety
 /// `node` is a node; `commands` points to `count` values whose bytes can be borrowed.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn nw_raft_propose(node: *mut Node, commands: *const Bytes, count: usize) -> Outcome {
     unsafe {
         inside(node, |node| {
@@ -184,14 +184,14 @@ pub unsafe extern "C" fn nw_raft_propose(node: *mut Node, commands: *const Bytes
 
 /// # Safety
 /// `node` is a node.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn nw_raft_hold_commits(node: *mut Node, hold: u32) {
     unsafe { inside(node, |node| node.raw.skip_bcast_commit(hold != 0)) }
 }
 
 /// # Safety
 /// `node` is a node; the bytes of `context` can be borrowed.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn nw_raft_read_index(node: *mut Node, context: Bytes) -> Outcome {
     unsafe {
         inside(node, |node| {
@@ -212,7 +212,7 @@ pub unsafe extern "C" fn nw_raft_read_index(node: *mut Node, context: Bytes) -> 
 
 /// # Safety
 /// `node` is a node.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn nw_raft_transfer_leader(node: *mut Node, to: u64) -> Outcome {
     unsafe {
         inside(node, |node| {
@@ -228,7 +228,7 @@ pub unsafe extern "C" fn nw_raft_transfer_leader(node: *mut Node, to: u64) -> Ou
 
 /// # Safety
 /// `node` is a node.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn nw_raft_report_snapshot(node: *mut Node, to: u64, arrived: u32) {
     unsafe {
         inside(node, |node| {
@@ -244,7 +244,7 @@ pub unsafe extern "C" fn nw_raft_report_snapshot(node: *mut Node, to: u64, arriv
 
 /// # Safety
 /// `node` is a node.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn nw_raft_report_unreachable(node: *mut Node, to: u64) {
     unsafe {
         inside(node, |node| {
@@ -256,14 +256,14 @@ pub unsafe extern "C" fn nw_raft_report_unreachable(node: *mut Node, to: u64) {
 
 /// # Safety
 /// `node` is a node.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn nw_raft_applied(node: *mut Node, index: u64) {
     unsafe { inside(node, |node| node.raw.advance_apply_to(index)) }
 }
 
 /// # Safety
 /// `node` is a node; `status` can be written.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn nw_raft_get_status(node: *const Node, status: *mut abi::Status) {
     let (node, status) = unsafe { (required(node as *mut Node, "node"), required(status, "status")) };
     let raft = &node.raw.raft;
@@ -287,7 +287,7 @@ pub unsafe extern "C" fn nw_raft_get_status(node: *const Node, status: *mut abi:
 
 /// # Safety
 /// `node` is a node; `progress` can be written.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn nw_raft_get_progress(
     node: *const Node,
     id: u64,

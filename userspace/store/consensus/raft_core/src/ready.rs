@@ -1,6 +1,6 @@
 //! Holds a node's pending work, the Ready of raft-rs, and lends it to the host as flat arrays.
 use crate::message::{configuration_of, entry_out, message_out, snapshot_out};
-use crate::node::{inside, role_of, Node};
+use crate::node::{Node, inside, role_of};
 use crate::{abi, abi::Bytes};
 use raft::eraftpb::{Entry, Message, Snapshot};
 use raft::{LightReady, ReadState, Ready};
@@ -130,7 +130,7 @@ impl Outbox {
 
 /// # Safety
 /// `node` is a node.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn nw_raft_take_ready(node: *mut Node) -> *const abi::Ready {
     unsafe {
         inside(node, |node| {
@@ -148,7 +148,7 @@ pub unsafe extern "C" fn nw_raft_take_ready(node: *mut Node) -> *const abi::Read
 
 /// # Safety
 /// `node` is a node.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn nw_raft_advance_append(node: *mut Node) -> *const abi::Ready {
     unsafe {
         inside(node, |node| {

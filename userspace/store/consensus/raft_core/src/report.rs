@@ -60,7 +60,7 @@ pub fn outcome_of(result: raft::Result<()>) -> Outcome {
     refuse(outcome, error.to_string())
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn nw_raft_last_error() -> Bytes {
     LAST_ERROR.with(|last| Bytes::lend(last.borrow().as_bytes()))
 }
