@@ -87,7 +87,7 @@ TEST_CASE("only an unreachable appliance gets advice on what to try next")
 	for (const Target &asked : {local, Target{.server = "https://fw:8443"}})
 		CHECK(advice(ErrorKind::unavailable, "cluster api status 503: leader unknown", asked,
 			     ErrorCause::no_leader)
-			      .find("`neuwerkctl cluster info`") != std::string::npos);
+			      .contains("`neuwerkctl cluster info`"));
 	CHECK(advice(ErrorKind::forbidden, "may not open /x: permission denied", local,
 		     ErrorCause::socket_forbidden)
 		      .starts_with("use sudo, or "));

@@ -30,7 +30,7 @@ Result<Range> range_of(const Words &words, std::int64_t now_s)
 		if (words.has(name)) {
 			const auto parsed = parse_bound_s(name, words.get(name), now_s);
 			if (!parsed)
-				return tl::unexpected(parsed.error());
+				return std::unexpected(parsed.error());
 			*time_s = *parsed;
 		}
 	return range;
@@ -50,7 +50,7 @@ Result<> list_findings(const Session &session)
 			query.add(key, value);
 	const auto range = range_of(words, session.world.now_s());
 	if (!range)
-		return tl::unexpected(range.error());
+		return std::unexpected(range.error());
 	if (range->since_s && range->until_s && *range->since_s > *range->until_s)
 		return fail(ErrorKind::invalid_argument,
 			    text("--since is ", format_time(*range->since_s), ", after --until ",
@@ -62,7 +62,7 @@ Result<> list_findings(const Session &session)
 	query.add("limit", words.get("--limit"));
 	const auto answer = session.client().get(query.path());
 	if (!answer)
-		return tl::unexpected(answer.error());
+		return std::unexpected(answer.error());
 	if (range->since_s)
 		session.note(text("since ", format_time(*range->since_s)));
 	session.print(render_findings(answer->json, session.style));
@@ -123,7 +123,7 @@ std::vector<Handler> audit_handlers()
 				 return fail(ErrorKind::invalid_argument,
 					     "--days and --since are mutually exclusive");
 			 const auto range = range_of(words, 0); // whether they are times at all
-			 return range ? Result<>{} : tl::unexpected(range.error());
+			 return range ? Result<>{} : std::unexpected(range.error());
 		 }},
 		{.words = "wiretap", .run = tap},
 	};

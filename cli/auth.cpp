@@ -49,7 +49,7 @@ Result<> retire(const Session &session)
 	const auto answer =
 		session.client().send_json("POST", text(keys_path, '/', percent_encoded(kid), "/retire"), {});
 	if (!answer)
-		return tl::unexpected(answer.error());
+		return std::unexpected(answer.error());
 	session.done("retired key: " + kid, Json::object({{"kid", kid}, {"active", false}}));
 	return {};
 }
@@ -115,7 +115,7 @@ Result<> revoke_user_token(const Session &session)
 	const std::string given = session.words.get("TOKEN");
 	const Result<std::string> token = given == "-" ? read_token(session.world, given) : given;
 	if (!token)
-		return tl::unexpected(token.error());
+		return std::unexpected(token.error());
 	return emit_event(session, "token.revoked", *token, "");
 }
 

@@ -28,7 +28,7 @@ Result<> take(const Session &session)
 		[&](std::string_view piece) { return sink.write(piece); });
 	if (!answer) {
 		sink.give_up();
-		return tl::unexpected(answer.error());
+		return std::unexpected(answer.error());
 	}
 	if (auto closed = sink.close(answer->header("x-neuwerk-archive-bytes")); !closed)
 		return closed;

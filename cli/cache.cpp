@@ -29,14 +29,16 @@ Result<> put_entry(Session &session)
 std::vector<Handler> cache_handlers()
 {
 	const auto get = [](Session &session) {
-		return session.client().get(entry_path(session.words)).map([&](const Answer &answer) {
+		return session.client().get(entry_path(session.words)).transform([&](const Answer &answer) {
 			session.print(answer.response.body);
 		});
 	};
 	const auto erase = [](Session &session) {
-		return session.client().send({"DELETE", entry_path(session.words)}).map([&](const Answer &) {
-			session.done("deleted", Json::object({{"deleted", true}}));
-		});
+		return session.client()
+			.send({"DELETE", entry_path(session.words)})
+			.transform([&](const Answer &) {
+				session.done("deleted", Json::object({{"deleted", true}}));
+			});
 	};
 	return {
 		{.words = "cache get", .run = get},

@@ -64,7 +64,7 @@ Result<> label_client(Session &session)
 	const Json body = Json::object({{"label", session.words.get("LABEL")}});
 	return session.client()
 		.send_json("PUT", client_path(session) + "/label", body)
-		.map([&](const Answer &) {
+		.transform([&](const Answer &) {
 			session.done(session.words.get("LABEL").empty() ? "removed the label"
 									: "saved the label",
 				     body);

@@ -88,7 +88,7 @@ Result<> ask(const Session &session, const Request &request, const Session::Rend
 {
 	const auto response = session.client().exchange(request);
 	if (!response)
-		return tl::unexpected(response.error());
+		return std::unexpected(response.error());
 	if (response->status != 200) {
 		const Error error = error_of(*response, request.method, request.path);
 		return fail(error.kind,

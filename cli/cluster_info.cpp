@@ -195,7 +195,7 @@ Result<std::vector<Listener>> listeners_of_seed(const Words &words)
 {
 	const auto seed = split(words.get("--seed"), default_join_port);
 	if (!seed)
-		return tl::unexpected(seed.error());
+		return std::unexpected(seed.error());
 	const std::uint64_t cluster_port = port_of(words, "--cluster-port", seed->port - 1);
 	return std::vector<Listener>{{"", "cluster", text(seed->host, ':', cluster_port)},
 				     {"", "join", text(seed->host, ':', seed->port)}};
@@ -224,7 +224,7 @@ Result<std::vector<Listener>> listeners_of_members(const Session &session)
 {
 	const auto answer = session.client().get("/api/v1/cluster/info");
 	if (!answer)
-		return tl::unexpected(answer.error());
+		return std::unexpected(answer.error());
 	std::vector<Listener> listeners;
 	for (const Json &node : answer->json["nodes"].items()) {
 		const std::string endpoint = node["endpoint"].text();
@@ -252,7 +252,7 @@ Result<std::string> probe(const Session &session, const Listener &listener)
 		return fail(ErrorKind::unavailable, "it answers only over TCP: allow UDP, or set tcp_only");
 	const auto reached = session.world.reach(listener.endpoint);
 	if (!reached)
-		return tl::unexpected(reached.error());
+		return std::unexpected(reached.error());
 	const std::string there = session.world.listener_at && !listener.is_of_fabric
 					  ? session.world.listener_at(listener.endpoint)
 					  : "";
@@ -269,7 +269,7 @@ Result<> preflight(const Session &session)
 	const auto listeners = session.words.has("--seed") ? listeners_of_seed(session.words)
 							   : listeners_of_members(session);
 	if (!listeners)
-		return tl::unexpected(listeners.error());
+		return std::unexpected(listeners.error());
 	Json::Array rows;
 	std::size_t failed_count = 0;
 	for (const Listener &listener : *listeners) {

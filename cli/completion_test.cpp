@@ -74,8 +74,7 @@ TEST_CASE("fish offers the same")
 {
 	const Desk desk;
 	const std::string script = completion_of("fish");
-	CHECK(script.find("complete -c neuwerkctl -n '__neuwerkctl_at '\\''policy'\\''' -a 'apply'") !=
-	      std::string::npos);
+	CHECK(script.contains("complete -c neuwerkctl -n '__neuwerkctl_at '\\''policy'\\''' -a 'apply'"));
 	if (!desk.has("fish"))
 		return;
 	write_file(desk.directory / "offer.fish",

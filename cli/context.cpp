@@ -16,10 +16,10 @@ Result<Book> open_book(const Session &session)
 {
 	auto path = contexts_path(session.world.variable);
 	if (!path)
-		return tl::unexpected(path.error());
+		return std::unexpected(path.error());
 	auto contexts = read_contexts(*session.world.files, *path);
 	if (!contexts)
-		return tl::unexpected(contexts.error());
+		return std::unexpected(contexts.error());
 	return Book{std::move(*path), std::move(*contexts)};
 }
 
@@ -33,7 +33,7 @@ Result<> close_book(const Session &session, const Book &book, const std::string 
 	return {};
 }
 
-tl::unexpected<Error> no_context(const Book &book, const std::string &name)
+std::unexpected<Error> no_context(const Book &book, const std::string &name)
 {
 	std::vector<std::string> known;
 	for (const auto &[each, target] : book.contexts.targets)
@@ -54,7 +54,7 @@ Result<> list(const Session &session)
 {
 	const auto book = open_book(session);
 	if (!book)
-		return tl::unexpected(book.error());
+		return std::unexpected(book.error());
 	Json::Array rows;
 	for (const auto &[name, target] : book->contexts.targets)
 		rows.push_back(Json::object(
@@ -77,7 +77,7 @@ Result<> use(const Session &session)
 {
 	auto book = open_book(session);
 	if (!book)
-		return tl::unexpected(book.error());
+		return std::unexpected(book.error());
 	const std::string name = session.words.get("NAME");
 	if (!book->contexts.targets.contains(name))
 		return no_context(*book, name);
@@ -109,7 +109,7 @@ Result<> change(const Session &session, Target &target)
 	if (words.has("--server")) {
 		auto server = parse_server(words.get("--server"));
 		if (!server)
-			return tl::unexpected(server.error());
+			return std::unexpected(server.error());
 		target.server = std::move(*server);
 		target.socket.clear();
 	}
@@ -118,7 +118,7 @@ Result<> change(const Session &session, Target &target)
 				     ? read_token(session.world, words.get("api-token-file"))
 				     : token_in(words.get("--token"), "--token");
 		if (!token)
-			return tl::unexpected(token.error());
+			return std::unexpected(token.error());
 		target.token = std::move(*token);
 	}
 	if (words.has("--ca"))
@@ -131,7 +131,7 @@ Result<> set(const Session &session)
 {
 	auto book = open_book(session);
 	if (!book)
-		return tl::unexpected(book.error());
+		return std::unexpected(book.error());
 	const std::string name = session.words.get("NAME");
 	Target target = book->contexts.targets[name];
 	if (const auto changed = change(session, target); !changed)
@@ -152,7 +152,7 @@ Result<> erase(const Session &session)
 {
 	auto book = open_book(session);
 	if (!book)
-		return tl::unexpected(book.error());
+		return std::unexpected(book.error());
 	const std::string name = session.words.get("NAME");
 	if (book->contexts.targets.erase(name) == 0)
 		return no_context(*book, name);

@@ -111,7 +111,7 @@ TEST_CASE("--token-file works with every command and overrides the token of the 
 	CHECK(ctl({"status", "--token-file", home.directory / "missing"}) == 4);
 	CHECK(ctl({"status", "--token-file", other, "--token", "eyJh.eyJi.c2ln"}) == 3);
 	CHECK(ctl({"secret", "set", "name", "-", "--token-file", "-"}) == 3);
-	CHECK(ctl.error.find("also reads standard input") != std::string::npos);
+	CHECK(ctl.error.contains("also reads standard input"));
 	CHECK(ctl.requests.empty());
 }
 
@@ -129,7 +129,7 @@ TEST_CASE("the Kubernetes token of an integration is never used as the API token
 	line.insert(line.begin(), {"--token-file", api});
 	REQUIRE(home.ctl.answer(200, "{}")(line) == 0);
 	CHECK(home.ctl.targets.back().token == "eyJh.eyJi.c2ln");
-	CHECK(home.ctl.requests.back().body.find(R"("service_account_token":"secret")") != std::string::npos);
+	CHECK(home.ctl.requests.back().body.contains(R"("service_account_token":"secret")"));
 }
 
 TEST_CASE("a misspelt context gets a suggestion, and the use of another context is reported")

@@ -66,9 +66,8 @@ TEST_CASE("a command line with another order, synonyms or typos gets a suggestio
 		TestWorld ctl;
 		CHECK(ctl(split(row.typed)) == exit_usage);
 		CAPTURE(ctl.error);
-		CHECK(ctl.error.find(std::string(": did you mean `neuwerkctl ") + row.meant + "`?\n") !=
-		      std::string::npos);
-		CHECK(ctl.error.find("eyJ") == std::string::npos);
+		CHECK(ctl.error.contains(std::string(": did you mean `neuwerkctl ") + row.meant + "`?\n"));
+		CHECK(!ctl.error.contains("eyJ"));
 		CHECK(ctl.targets.empty());
 	}
 }
@@ -80,13 +79,12 @@ TEST_CASE("an ambiguous or unknown command gets the list of commands and no sugg
 		TestWorld ctl;
 		CHECK(ctl(split(typed)) == exit_usage);
 		CAPTURE(ctl.error);
-		CHECK(ctl.error.find("did you mean") == std::string::npos);
-		CHECK(ctl.error.find("\n\nusage: neuwerkctl ") != std::string::npos);
+		CHECK(!ctl.error.contains("did you mean"));
+		CHECK(ctl.error.contains("\n\nusage: neuwerkctl "));
 	}
 	TestWorld ctl;
 	CHECK(ctl(std::vector<std::string>{}) == exit_usage);
-	CHECK(ctl.error.find("\n  status           Show the node's health and active policy") !=
-	      std::string::npos);
+	CHECK(ctl.error.contains("\n  status           Show the node's health and active policy"));
 }
 
 TEST_CASE("an unknown option gets the closest option or its synonym as a suggestion")
@@ -109,8 +107,7 @@ TEST_CASE("an unknown option gets the closest option or its synonym as a suggest
 		TestWorld ctl;
 		CHECK(ctl(split(row.typed)) == exit_usage);
 		CAPTURE(ctl.error);
-		CHECK(ctl.error.find(std::string(": did you mean `") + row.meant + "`?\n") !=
-		      std::string::npos);
+		CHECK(ctl.error.contains(std::string(": did you mean `") + row.meant + "`?\n"));
 	}
 }
 

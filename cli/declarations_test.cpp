@@ -99,7 +99,7 @@ TEST_CASE("the help shows the groups with their commands and examples, and says 
 		CHECK_MESSAGE(at != std::string::npos, group.title);
 	}
 	for (const char *command : {"`history`", "`audit`", "`events`", "`flow`", "`wiretap`"})
-		CHECK(help.find(command) != std::string::npos);
+		CHECK(help.contains(command));
 	std::istringstream lines(help);
 	for (std::string line; std::getline(lines, line);)
 		CHECK_MESSAGE(line.size() <= 80, line);
@@ -112,12 +112,12 @@ TEST_CASE("the help of a command shows its options, its examples and its manual 
 		CAPTURE(help);
 		for (const Option &option : command.options)
 			CHECK(help.find(option.long_name(), help.find("\nOptions:\n")) != std::string::npos);
-		CHECK(help.find(text("\n  ", command.examples.back(), '\n')) != std::string::npos);
+		CHECK(help.contains(text("\n  ", command.examples.back(), '\n')));
 		CHECK(help.ends_with(text("man neuwerkctl-", command.page, '\n')));
-		CHECK(help.find("](") == std::string::npos);
+		CHECK(!help.contains("]("));
 	}
 	const std::string noun = printed_help("config");
-	CHECK(noun.find("\n  push ") != std::string::npos);
+	CHECK(noun.contains("\n  push "));
 	CHECK(noun.ends_with("man neuwerkctl-config\nManual page: man neuwerkctl-distribution\n"));
 }
 

@@ -62,7 +62,7 @@ Result<> direct_node(const Session &session, const std::string &state)
 	const bool holds = !session.words.has("--undo");
 	return session.client()
 		.send({holds ? "PUT" : "DELETE", text("/api/v1/nodes/", percent_encoded(node), '/', state)})
-		.map([&](const Answer &answer) {
+		.transform([&](const Answer &answer) {
 			session.warn_of(answer.response);
 			session.done(text(node, holds ? " is " : " is not ", state),
 				     Json::object({{"node_id", node}, {state, holds}}));
@@ -127,9 +127,10 @@ Result<Json> await_push(const Session &session, std::uint64_t version)
 		return has_changed;
 	};
 	for (int quiet_s = 0;; quiet_s++) {
-		auto progress = session.client().get(config_route + "/progress").map([](Answer &&answer) {
-			return std::move(answer.json);
-		});
+		auto progress =
+			session.client().get(config_route + "/progress").transform([](Answer &&answer) {
+				return std::move(answer.json);
+			});
 		if (progress && (*progress)["version"].number() > version)
 			return fail(ErrorKind::conflict,
 				    text("revision ", (*progress)["version"].text(), " (",
@@ -233,10 +234,13 @@ Result<> push_document(const Session &session)
 Result<> push_back(const Session &session)
 {
 	if (session.words.has("--overrule"))
-		return session.client().send({"POST", config_route + "/overrule"}).map([&](const Answer &) {
-			session.done("data planes with a newer revision will accept the current policy",
-				     Json::object({{"overruled", true}}));
-		});
+		return session.client()
+			.send({"POST", config_route + "/overrule"})
+			.transform([&](const Answer &) {
+				session.done(
+					"data planes with a newer revision will accept the current policy",
+					Json::object({{"overruled", true}}));
+			});
 	const std::string path =
 		Query(config_route + "/rollback").add("revision", session.words.get("REVISION")).path();
 	NW_TRY(confirm_edit(session, ask_terminal));
@@ -245,7 +249,7 @@ Result<> push_back(const Session &session)
 
 Result<> promote_stage(const Session &session)
 {
-	return session.client().send({"POST", config_route + "/promote"}).map([&](const Answer &) {
+	return session.client().send({"POST", config_route + "/promote"}).transform([&](const Answer &) {
 		session.done("the stage is passed: see `neuwerkctl config progress`",
 			     Json::object({{"promoted", true}}));
 	});
@@ -299,7 +303,9 @@ std::vector<Handler> config_push_handlers()
 		{.words = "config push",
 		 .run = push_document,
 		 .check =
-			 [](const Words &words) { return push_path(words).map([](const std::string &) {}); }},
+			 [](const Words &words) {
+				 return push_path(words).transform([](const std::string &) {});
+			 }},
 		{.words = "config progress", .run = show_progress},
 		{.words = "config promote", .run = promote_stage},
 		{.words = "config hash",

@@ -57,7 +57,7 @@ TEST_CASE("config push follows a roll-out through a long restart of the control 
 		test.answer(500, "");
 	test.answer(200, progress_of(5, 3, 0));
 	CHECK(test({"config", "push", "--yes", "--soak", "5m", "-"}) == 0);
-	CHECK(test.out.find("the control plane does not answer") != std::string::npos);
+	CHECK(test.out.contains("the control plane does not answer"));
 }
 
 TEST_CASE("config push ends with advice when the canary stays idle")
@@ -69,7 +69,7 @@ TEST_CASE("config push ends with advice when the canary stays idle")
 	for (int second = 0; second < 40; second++)
 		test.answer(200, R"({"version":5,"rollout":{"waiting":"north is idle","blocked":true}})");
 	CHECK(test({"config", "push", "--yes", "--canary", "north", "-"}) == 5);
-	CHECK(test.error.find("north is idle; run `neuwerkctl config promote`") != std::string::npos);
+	CHECK(test.error.contains("north is idle; run `neuwerkctl config promote`"));
 }
 
 TEST_CASE("an empty --canary is refused, and --soak needs a unit")
@@ -87,6 +87,6 @@ TEST_CASE("nodes watch repeats its request, and a host name cannot inject termin
 	test.pauses = 1;
 	test.answer(200, "[]").answer(200, R"([{"node_id":"north","hostname":"\u001b[2J"}])");
 	CHECK(test({"nodes", "watch"}) == 0);
-	CHECK(test.out.find("north") != std::string::npos);
-	CHECK(test.out.find('\x1b') == std::string::npos);
+	CHECK(test.out.contains("north"));
+	CHECK(!test.out.contains('\x1b'));
 }

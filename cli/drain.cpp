@@ -29,7 +29,7 @@ Result<> check_drain_options(const Words &words)
 		return fail(ErrorKind::invalid_argument, "--undo cannot be combined with --wait or --status");
 	if (words.has("--timeout") && !waits_for_flows(words))
 		return fail(ErrorKind::invalid_argument, "--timeout needs --wait");
-	return drain_timeout_s(words).map([](std::uint64_t) {});
+	return drain_timeout_s(words).transform([](std::uint64_t) {});
 }
 
 std::string open_flows_text(const Json &drain)
@@ -100,7 +100,7 @@ Result<> run_drain(const Session &session)
 		session.warn(warning.text());
 	const Result<Json> drain = waits_for_flows(words) ? await_drain(session, answer.json) : answer.json;
 	if (!drain)
-		return tl::unexpected(drain.error());
+		return std::unexpected(drain.error());
 	session.print(session.is_table() ? drain_line(*drain) + '\n'
 					 : structured(*drain, session.style.format));
 	return drain_outcome(words, *drain);

@@ -25,7 +25,7 @@ Result<EventFilter> event_filter(const Words &words)
 	read("--from", filter.sources, parse_network);
 	read("--to", filter.destinations, parse_network);
 	read("--name", filter.names, hosts::parse_entry);
-	return outcome.map([&] { return filter; });
+	return outcome.transform([&] { return filter; });
 }
 
 // The stream is filtered here. The audit findings take the same filter, and their route checks its names.
@@ -58,7 +58,7 @@ Result<> follow_events(Session &session)
 std::vector<Handler> events_handlers()
 {
 	return {{.words = "events", .run = follow_events, .check = [](const Words &words) {
-			 return event_filter(words).map([](const EventFilter &) {});
+			 return event_filter(words).transform([](const EventFilter &) {});
 		 }}};
 }
 

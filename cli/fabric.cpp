@@ -18,7 +18,7 @@ Result<> generate_key(const Session &session)
 {
 	std::array<unsigned char, 32> key{};
 	if (getentropy(key.data(), key.size()) != 0)
-		return tl::unexpected(system_error("genkey", "getentropy", errno));
+		return std::unexpected(system_error("genkey", "getentropy", errno));
 	constexpr std::string_view digits = "0123456789abcdef";
 	std::string written;
 	for (const unsigned char byte : key)
@@ -74,7 +74,7 @@ Result<> change_ring(Session &session, const std::string &verb)
 	return session.client()
 		.send_json("POST", text(fabrics_path, '/', percent_encoded(fabric), "/keys/", verb),
 			   Json::object({{"key", *key}}))
-		.map([&](const Answer &answer) {
+		.transform([&](const Answer &answer) {
 			tell_warnings(session, answer.json);
 			session.done(text("key ", answer.json["key_id"].text(),
 					  verb == "add"   ? " is added"
@@ -108,7 +108,7 @@ Result<> follow_events(Session &session)
 
 Result<> check_for(const Words &words)
 {
-	return words.has("--for") ? parse_duration_s(words.get("--for")).map([](std::uint64_t) {})
+	return words.has("--for") ? parse_duration_s(words.get("--for")).transform([](std::uint64_t) {})
 				  : Result<>();
 }
 
@@ -123,26 +123,29 @@ Result<> emit_event(const Session &session, const std::string &topic, const std:
 		body.set("keep_created_tokens", true);
 	if (session.words.has("--for"))
 		body.set("ttl", text(parse_duration_s(session.words.get("--for")).value_or(0)));
-	return session.client().send_json("POST", "/api/v1/events", body).map([&](const Answer &answer) {
-		const Json &event = answer.json;
-		// A warning may say that another block still applies.
-		const char *lifted = event["warnings"].items().empty() ? " is no longer blocked"
-								       : " has lost its own block";
-		const std::string what = topic == "block.ip"     ? " is blocked"
-					 : topic == "unblock.ip" ? lifted
-								 : ": " + topic;
-		tell_warnings(session, event);
-		session.done(text(event["subject"].text(), what,
-				  event["until"].is_null() ? "" : " until " + event["until"].text(),
-				  scope_of(event), revoked_lines(event)),
-			     event);
-		const std::string fabric = session.words.get("--fabric");
-		for (const Json &other : event["other_addresses"].items())
-			session.warn(text(other.text(), " has the same MAC address, but may be another host",
-					  ": to block it, run `neuwerkctl block ", other.text(), " --for ",
-					  session.words.get("--for"),
-					  fabric.empty() ? "" : " --fabric " + fabric, '`'));
-	});
+	return session.client()
+		.send_json("POST", "/api/v1/events", body)
+		.transform([&](const Answer &answer) {
+			const Json &event = answer.json;
+			// A warning may say that another block still applies.
+			const char *lifted = event["warnings"].items().empty() ? " is no longer blocked"
+									       : " has lost its own block";
+			const std::string what = topic == "block.ip"     ? " is blocked"
+						 : topic == "unblock.ip" ? lifted
+									 : ": " + topic;
+			tell_warnings(session, event);
+			session.done(text(event["subject"].text(), what,
+					  event["until"].is_null() ? "" : " until " + event["until"].text(),
+					  scope_of(event), revoked_lines(event)),
+				     event);
+			const std::string fabric = session.words.get("--fabric");
+			for (const Json &other : event["other_addresses"].items())
+				session.warn(text(other.text(),
+						  " has the same MAC address, but may be another host",
+						  ": to block it, run `neuwerkctl block ", other.text(),
+						  " --for ", session.words.get("--for"),
+						  fabric.empty() ? "" : " --fabric " + fabric, '`'));
+		});
 }
 
 std::vector<Handler> fabric_handlers()

@@ -26,9 +26,10 @@ Result<> add_content(const Session &session, Json &body)
 {
 	if (!session.words.has("--file"))
 		return {};
-	return read_file(session.world, session.words.get("--file")).map([&](const std::string &content) {
-		body.set("content_base64", crypto::to_base64(content));
-	});
+	return read_file(session.world, session.words.get("--file"))
+		.transform([&](const std::string &content) {
+			body.set("content_base64", crypto::to_base64(content));
+		});
 }
 
 // Returns the lines of a file that are not empty.
@@ -73,14 +74,14 @@ Result<Json> definition_of(const Session &session)
 		if (!lines || lines->size() != 1)
 			return lines ? fail(ErrorKind::invalid_argument,
 					    "--url-file: expected one line with the URL")
-				     : tl::unexpected(lines.error());
+				     : std::unexpected(lines.error());
 		body.set("url", lines->front());
 	}
 	if (words.has("--header-file")) {
 		auto lines = NW_TRY(secret_lines(session, "--header-file"));
 		body.set("headers", std::move(lines));
 	}
-	return add_content(session, body).map([&] { return body; });
+	return add_content(session, body).transform([&] { return body; });
 }
 
 // Fills in the settings that no option gives.
@@ -122,7 +123,7 @@ Result<> report_outcome(const Session &session, Result<Answer> answer)
 		answer = session.client().get(feed_path_of(session));
 	}
 	if (!answer)
-		return tl::unexpected(answer.error());
+		return std::unexpected(answer.error());
 	const Json &feed = answer->json;
 	print_feed(session, feed);
 	if (feed["state"].text() == "current")
@@ -136,7 +137,7 @@ Result<> preview_definition(const Session &session, const Json &definition)
 	const auto answer = session.client().send_json(
 		"POST", Query("/api/v1/feed-previews").add("limit", session.words.get("--limit")).path(),
 		definition);
-	return answer.map([&](const Answer &preview) {
+	return answer.transform([&](const Answer &preview) {
 		session.print(session.is_table() ? render_feed_version(preview.json, session.style)
 						 : structured(preview.json, session.style.format));
 		for (const Json &warning : preview.json["warnings"].items())
@@ -178,7 +179,7 @@ Result<> refresh_feed(Session &session)
 
 Result<> show_feed(Session &session)
 {
-	return session.client().get(feed_path_of(session)).map([&](const Answer &answer) {
+	return session.client().get(feed_path_of(session)).transform([&](const Answer &answer) {
 		print_feed(session, answer.json);
 	});
 }
@@ -187,12 +188,12 @@ Result<> approve_feed(Session &session)
 {
 	return session.client()
 		.send_json("POST", feed_path_of(session, "/approve", "id", session.words.get("--id")), {})
-		.map([&](const Answer &answer) { print_feed(session, answer.json); });
+		.transform([&](const Answer &answer) { print_feed(session, answer.json); });
 }
 
 Result<> delete_feed(Session &session)
 {
-	return session.client().send_json("DELETE", feed_path_of(session), {}).map([&](const Answer &) {
+	return session.client().send_json("DELETE", feed_path_of(session), {}).transform([&](const Answer &) {
 		const std::string name = session.words.get("NAME");
 		session.done("deleted feed " + name, Json::object({{"name", name}, {"deleted", true}}));
 	});

@@ -12,8 +12,8 @@ TEST_CASE("feed preview shows entries and omissions without an appliance")
 	REQUIRE(ctl({"feed", "preview", "-", "--limit", "1"}) == 0);
 	for (const char *part :
 	     {"format: plain\nentries: 2\n", "192.0.2.1/32", "and 1 more", "skipped: 1", "10.0.0.0/8"})
-		CHECK_MESSAGE(ctl.out.find(part) != std::string::npos, ctl.out);
-	CHECK(ctl.out.find('\x1b') == std::string::npos);
+		CHECK_MESSAGE(ctl.out.contains(part), ctl.out);
+	CHECK(!ctl.out.contains('\x1b'));
 	CHECK(ctl.targets.empty());
 
 	REQUIRE(ctl({"feed", "preview", "-", "--keep-reserved", "-o", "json"}) == 0);
@@ -28,7 +28,7 @@ TEST_CASE("feed preview fails for a list that is not in the given format")
 	TestWorld ctl;
 	ctl.standard_input = "192.0.2.1\n";
 	CHECK(ctl({"feed", "preview", "-", "--list-format", "hosts"}) != 0);
-	CHECK_MESSAGE(ctl.error.find("not a list in the format hosts") != std::string::npos, ctl.error);
+	CHECK_MESSAGE(ctl.error.contains("not a list in the format hosts"), ctl.error);
 	CHECK(ctl.out.empty());
 }
 
@@ -45,7 +45,7 @@ TEST_CASE("feed add takes its settings from the catalogue, unless an option give
 	CHECK(body["format"].text() == "hosts");
 	CHECK(body["interval_secs"].number() == 86400);
 	CHECK(body["threat_severity"].text() == "low");
-	CHECK_MESSAGE(ctl.error.find("MIT") != std::string::npos, ctl.error);
+	CHECK_MESSAGE(ctl.error.contains("MIT"), ctl.error);
 
 	ctl.requests.clear();
 	ctl.answer(200, catalogue);

@@ -49,7 +49,7 @@ Result<Json::Array> all_records(const Session &session, const char *path)
 		std::ranges::copy(page.json["items"].items(), std::back_inserter(records));
 		return page.json["items"].items().size();
 	};
-	return for_each_page(session, Query(path), take).map([&] { return std::move(records); });
+	return for_each_page(session, Query(path), take).transform([&] { return std::move(records); });
 }
 
 Result<> export_history(const Session &session)
@@ -89,7 +89,7 @@ Result<> show_history(Session &session)
 {
 	if (session.words.has("--csv"))
 		return export_history(session);
-	return all_records(session, "/api/v1/history").map([&](const Json::Array &records) {
+	return all_records(session, "/api/v1/history").transform([&](const Json::Array &records) {
 		session.print(session.is_table() ? history_table(records)
 						 : structured_list(records, session.style.format));
 	});
@@ -97,7 +97,7 @@ Result<> show_history(Session &session)
 
 Result<> show_changes(Session &session)
 {
-	return all_records(session, "/api/v1/changes").map([&](const Json::Array &records) {
+	return all_records(session, "/api/v1/changes").transform([&](const Json::Array &records) {
 		session.print(listed(records,
 				     {{"TIME", "time"},
 				      {"KIND", "kind"},

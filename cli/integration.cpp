@@ -24,15 +24,15 @@ Result<Json> fields_of(const Session &session)
 	const std::string ca_file = session.words.get("--ca-file");
 	const auto bytes = read_file(session.world, ca_file);
 	if (!bytes)
-		return tl::unexpected(bytes.error());
+		return std::unexpected(bytes.error());
 	const auto ca = decoded(*bytes, ca_file);
 	if (!ca)
-		return tl::unexpected(ca.error());
+		return std::unexpected(ca.error());
 	if (ca->find("-----BEGIN CERTIFICATE-----") == std::string::npos)
 		session.warn(text(ca_file, ": no certificate in PEM form"));
 	const auto token = read_token(session.world, session.words.get("--token-file"));
 	if (!token)
-		return tl::unexpected(token.error());
+		return std::unexpected(token.error());
 	body.set("ca_cert_pem", *ca);
 	body.set("service_account_token", *token);
 	return body;
@@ -42,7 +42,7 @@ Result<> create(const Session &session)
 {
 	auto body = fields_of(session);
 	if (!body)
-		return tl::unexpected(body.error());
+		return std::unexpected(body.error());
 	body->set("name", session.words.get("NAME"));
 	body->set("kind", "kubernetes");
 	return session.send("POST", integrations_path, *body, as_object(session.style));
@@ -52,7 +52,7 @@ Result<> update(const Session &session)
 {
 	const auto body = fields_of(session);
 	if (!body)
-		return tl::unexpected(body.error());
+		return std::unexpected(body.error());
 	return session.send("PUT", path_of(session), *body, as_object(session.style));
 }
 
@@ -68,7 +68,7 @@ Result<> erase(const Session &session)
 {
 	const auto answer = session.client().send_json("DELETE", path_of(session), {});
 	if (!answer)
-		return tl::unexpected(answer.error());
+		return std::unexpected(answer.error());
 	const std::string name = session.words.get("NAME");
 	if (is_watched(session, name))
 		session.warn("the policy still uses this integration: its pods and nodes leave their groups "

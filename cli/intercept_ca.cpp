@@ -50,7 +50,7 @@ std::string slot_route(const Session &session)
 Result<std::string> read_pem(const Session &session, const std::string &path)
 {
 	const auto bytes = NW_TRY(read_file(session.world, path));
-	if (auto pem = decoded(bytes, path); pem && pem->find("-----BEGIN ") != std::string::npos)
+	if (auto pem = decoded(bytes, path); pem && pem->contains("-----BEGIN "))
 		return pem;
 	return fail(ErrorKind::invalid_argument,
 		    text(path, " is not PEM: convert DER with `openssl x509 -inform der` or `openssl pkey "
@@ -80,14 +80,14 @@ Result<> import_ca(const Session &session)
 	if (session.words.has("--key"))
 		key = read_pem(session, session.words.get("--key"));
 	if (!key)
-		return tl::unexpected(key.error());
+		return std::unexpected(key.error());
 	if (key->empty())
 		return fail(ErrorKind::invalid_argument,
 			    path + " has no private key: name its file with --key");
-	if (certificates.find("-----BEGIN PKCS7") != std::string::npos)
+	if (certificates.contains("-----BEGIN PKCS7"))
 		return fail(ErrorKind::invalid_argument,
 			    path + " is PKCS#7: convert it with `openssl pkcs7 -print_certs`");
-	if (certificates.find("CERTIFICATE-----") == std::string::npos)
+	if (!certificates.contains("CERTIFICATE-----"))
 		return fail(ErrorKind::invalid_argument,
 			    path + " has no certificate: the key goes after --key");
 	NW_TRY(refuse_replacing(session));
@@ -105,7 +105,7 @@ Result<> generate_ca(const Session &session)
 
 Result<> export_ca(const Session &session)
 {
-	return session.client().get(text(ca_route, "/bundle")).map([&](const Answer &answer) {
+	return session.client().get(text(ca_route, "/bundle")).transform([&](const Answer &answer) {
 		const std::string &pem = answer.response.body;
 		session.print(session.is_table()
 				      ? pem

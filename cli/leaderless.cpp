@@ -9,7 +9,7 @@ constexpr std::chrono::minutes merge_timeout{5}; // It copies every revision of 
 
 Result<> change_cluster(const Session &session, const Request &request, const std::string &outcome)
 {
-	return session.client().send(request).map([&](const Answer &) {
+	return session.client().send(request).transform([&](const Answer &) {
 		session.done(outcome, Json::object({{"result", outcome}}));
 	});
 }

@@ -67,7 +67,7 @@ neuwerk::Result<> become_neuwerkd(const std::vector<std::string> &words)
 	execvp(name.c_str(), arguments.data());
 	neuwerk::Error error = neuwerk::system_error("run", name, errno);
 	error.what += ": searched the directory of neuwerkctl and PATH";
-	return tl::unexpected(std::move(error));
+	return std::unexpected(std::move(error));
 }
 
 void exit_after(std::chrono::milliseconds time)

@@ -66,7 +66,7 @@ Handler pair_change(const std::string &verb)
 				.send({.method = "POST",
 				       .path = "/api/v1/pair/" + verb,
 				       .patience = pair_change_timeout})
-				.map([&](const Answer &answer) {
+				.transform([&](const Answer &answer) {
 					session.print(as_pair(session)(answer.json));
 				});
 		}};

@@ -16,7 +16,7 @@ bool is_day(std::string_view words)
 {
 	const std::string said = lower(trimmed(words));
 	return said == "today" || said == "yesterday" ||
-	       (std::ranges::count(said, '-') == 2 && said.find(':') == std::string::npos);
+	       (std::ranges::count(said, '-') == 2 && !said.contains(':'));
 }
 
 std::int64_t last_second_of_day(std::time_t time)

@@ -26,10 +26,10 @@ Result<> validate(const Session &session)
 {
 	const auto document = read_document(session);
 	if (!document)
-		return tl::unexpected(document.error());
+		return std::unexpected(document.error());
 	const auto answer = send_document(session, *document, "POST", policy_path + "/validate");
 	if (!answer)
-		return tl::unexpected(answer.error());
+		return std::unexpected(answer.error());
 	const Json::Array &reasons = answer->json["not_enforceable"].items();
 	if (!session.is_table())
 		session.print(structured(answer->json, session.style.format));
@@ -53,7 +53,7 @@ Result<> roll_back(const Session &session)
 						   .content_type = "application/json",
 						   .patience = policy_patience});
 	if (!answer)
-		return tl::unexpected(answer.error());
+		return std::unexpected(answer.error());
 	print_outcome(session, outcome_of(answer->response));
 	return {};
 }
@@ -62,7 +62,7 @@ Result<> confirm(const Session &session)
 {
 	const auto answer = session.client().send_json("POST", policy_path + "/confirm", {});
 	if (!answer)
-		return tl::unexpected(answer.error());
+		return std::unexpected(answer.error());
 	const Json::Array &unreached = answer->json["unreached"].items();
 	session.done("confirmed: the policy stays active",
 		     Json::object({{"confirmed", true}, {"unreached", unreached}}));
@@ -87,7 +87,7 @@ Result<> get_rule(const Session &session)
 	const auto answer =
 		session.client().send({.method = "GET", .path = query.path(), .patience = policy_patience});
 	if (!answer)
-		return tl::unexpected(answer.error());
+		return std::unexpected(answer.error());
 	session.print(session.is_table() ? answer->response.body
 					 : structured(answer->json, session.style.format));
 	return {};

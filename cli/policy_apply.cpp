@@ -140,7 +140,7 @@ Result<> check_confirm(const Words &words)
 	if (!words.has("--confirm"))
 		return {};
 	const auto parsed = parse_confirm(words.get("--confirm"));
-	return parsed ? Result<>{} : tl::unexpected(parsed.error());
+	return parsed ? Result<>{} : std::unexpected(parsed.error());
 }
 
 Result<> apply_policy(const Session &session, const Ask &ask)

@@ -46,7 +46,7 @@ Result<Document> read_document(const Session &session, const std::string &option
 		return Document{};
 	auto read = read_file(session.world, file);
 	if (!read)
-		return tl::unexpected(read.error());
+		return std::unexpected(read.error());
 	Document document{
 		.name = file == "-" ? "standard input" : file, .text = std::move(*read), .content_type = {}};
 	if (document.text.empty())
@@ -54,7 +54,7 @@ Result<Document> read_document(const Session &session, const std::string &option
 	document.content_type = content_type_of(file, document.text);
 	auto saved = policy_in_saved_revision(document.text);
 	if (!saved)
-		return tl::unexpected(named(document, saved.error()));
+		return std::unexpected(named(document, saved.error()));
 	if (*saved)
 		document.text = std::move(**saved);
 	return document;
@@ -72,7 +72,7 @@ Result<Answer> send_document(const Session &session, const Document &document, c
 		       .content_type = document.content_type,
 		       .headers = std::move(headers),
 		       .patience = policy_patience})
-		.map_error([&](Error error) { return named(document, std::move(error)); });
+		.transform_error([&](Error error) { return named(document, std::move(error)); });
 }
 
 void print_outcome(const Session &session, const Json &outcome)

@@ -18,7 +18,7 @@ Result<Json> preset_list(const Session &session)
 			boost::json::object{{"items", hosts::PresetReport().items()}}));
 	return session.client()
 		.send({.method = "GET", .path = policy_path + "/presets", .patience = policy_patience})
-		.map([](Answer &&answer) { return std::move(answer.json); });
+		.transform([](Answer &&answer) { return std::move(answer.json); });
 }
 
 // Returns a text such as "ci/python, ci/docs and 7 more".

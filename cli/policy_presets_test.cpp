@@ -17,18 +17,17 @@ TEST_CASE("policy presets warns of the rules that use a replaced preset")
 	CHECK(test.out == "PRESET  HOSTS  DESCRIPTION       USED BY\n"
 			  "@a          1  replaced by @a-2  ci/old and 2 more\n"
 			  "@a-2        2  A                 -\n");
-	CHECK(test.error.find("it adds b.test; these rules keep the old hosts: ci/old and 2 more") !=
-	      std::string::npos);
+	CHECK(test.error.contains("it adds b.test; these rules keep the old hosts: ci/old and 2 more"));
 	CHECK(test.answer(200, list)({"--socket", "/s", "policy", "presets", "pypi"}) != 0);
-	CHECK(test.error.find("'@pypi' is not a preset: the presets are @a, @a-2") != std::string::npos);
+	CHECK(test.error.contains("'@pypi' is not a preset: the presets are @a, @a-2"));
 }
 
 TEST_CASE("policy presets --offline shows the hosts and the sources without an appliance")
 {
 	TestWorld test;
 	CHECK(test({"policy", "presets", "--offline", "@PyPI"}) == 0);
-	CHECK(test.out.find("Hosts:\n  pypi.org\n  files.pythonhosted.org\n") != std::string::npos);
-	CHECK(test.out.find("Sources:\n  https://github.com/pypa/pip/") != std::string::npos);
+	CHECK(test.out.contains("Hosts:\n  pypi.org\n  files.pythonhosted.org\n"));
+	CHECK(test.out.contains("Sources:\n  https://github.com/pypa/pip/"));
 	CHECK(test.requests.empty());
 }
 

@@ -17,7 +17,7 @@ Result<> get(const Session &session)
 	const bool wants_source = session.is_table() || session.style.format == Format::yaml;
 	const Format format = session.is_table() ? Format::json : session.style.format;
 	query.add("format", wants_source ? "source" : "");
-	return session.client().get(query.path()).map([&](const Answer &answer) {
+	return session.client().get(query.path()).transform([&](const Answer &answer) {
 		const Json &document = answer.json["document"];
 		if (answer.json.is_null())
 			session.print(answer.response.body);
@@ -34,7 +34,7 @@ Result<> upgrade(const Session &session)
 	const std::string file = session.words.get("FILE");
 	const auto read = read_file(session.world, file);
 	if (!read)
-		return tl::unexpected(read.error());
+		return std::unexpected(read.error());
 	const auto upgraded = upgrade_policy(*read);
 	if (!upgraded)
 		return fail(upgraded.error().kind, text(file, ": ", upgraded.error().what));
@@ -48,7 +48,7 @@ Result<> upgrade(const Session &session)
 			     Json::object({{"difference", upgraded->difference}}));
 	if (file == "-" || upgraded->rule_count == 0 || session.words.has("--dry-run"))
 		return {};
-	return replace_file(*session.world.files, file, upgraded->document).map([&] {
+	return replace_file(*session.world.files, file, upgraded->document).transform([&] {
 		session.note("the file is rewritten. A hosts rule decides at its position, and only for its "
 			     "own ports: review `neuwerkctl policy diff`");
 	});
@@ -63,7 +63,7 @@ Result<Json> replay(const Session &session, const Document &document, const Quer
 		next.add("resume", answer->json["next"].text());
 		answer = send_document(session, {}, "POST", next.path());
 	}
-	return answer.map([](const Answer &last) { return last.json; });
+	return answer.transform([](const Answer &last) { return last.json; });
 }
 
 Result<> diff(const Session &session)
@@ -76,10 +76,10 @@ Result<> diff(const Session &session)
 	query.add("revision", session.words.get("--revision"));
 	const auto document = read_document(session);
 	if (!document)
-		return tl::unexpected(document.error());
+		return std::unexpected(document.error());
 	const auto answer = send_document(session, *document, "POST", query.path());
 	if (!answer)
-		return tl::unexpected(answer.error());
+		return std::unexpected(answer.error());
 	Json report = answer->json;
 	if (session.is_table())
 		session.print(render_difference(report, session.style));
@@ -102,10 +102,10 @@ Result<> test(const Session &session)
 {
 	const auto document = read_document(session);
 	if (!document)
-		return tl::unexpected(document.error());
+		return std::unexpected(document.error());
 	const auto answer = send_document(session, *document, "POST", policy_path + "/test");
 	if (!answer)
-		return tl::unexpected(answer.error());
+		return std::unexpected(answer.error());
 	const Json::Array &tests = answer->json["tests"].items();
 	if (!session.is_table())
 		session.print(structured(answer->json, session.style.format));

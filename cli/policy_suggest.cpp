@@ -35,7 +35,7 @@ Result<> suggest_policy(const Session &session)
 	query.add("presets", session.words.has("--presets") ? "true" : "");
 	for (const std::string &rule : session.words.all("--only"))
 		query.add("only", rule);
-	return ask_about_rules(session, query).map([&](const Json &answer) {
+	return ask_about_rules(session, query).transform([&](const Json &answer) {
 		if (!session.words.has("--document"))
 			return session.print(session.is_table() ? render_suggestions(answer)
 								: structured(answer, session.style.format));
@@ -52,7 +52,7 @@ Result<> list_rule_hits(const Session &session)
 	query.add("unused", words.has("--unused") ? "true" : "")
 		.add("sort", words.get("--sort"))
 		.add("limit", words.get("--limit"));
-	return ask_about_rules(session, query).map([&](const Json &answer) {
+	return ask_about_rules(session, query).transform([&](const Json &answer) {
 		session.print(session.is_table() ? render_rule_hits(answer["items"], answer["total"].number())
 						 : structured(answer, session.style.format));
 	});

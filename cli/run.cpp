@@ -289,7 +289,7 @@ Result<> run_behind_appliance(const Session &session)
 
 Result<> check_run(const Words &words)
 {
-	return RunOptions::parse(words).map([](const RunOptions &) {});
+	return RunOptions::parse(words).transform([](const RunOptions &) {});
 }
 
 } // namespace

@@ -34,7 +34,7 @@ Result<Document> read_named(const Session &session, const std::string &path)
 Result<Json> stored_form(const Session &session, const Document &document)
 {
 	return send_document(session, document, "POST", policy_path + "/validate?document=true")
-		.map([](const Answer &answer) { return answer.json["document"]; });
+		.transform([](const Answer &answer) { return answer.json["document"]; });
 }
 
 // An edit of the text keeps the comments. A YAML anchor can give it a wider effect, so it is checked.
@@ -49,7 +49,7 @@ Result<std::string> text_of(const Session &session, const Document &source, cons
 	});
 	if (actual && actual->compact() == expected.compact())
 		return edited;
-	if (source.text.find('#') != std::string::npos)
+	if (source.text.contains('#'))
 		session.warn(text("--learn: the comments of ", source.name,
 				  " are not kept, because the rules cannot be added to its text"));
 	return structured(expected, is_json ? Format::json : Format::yaml);
@@ -90,7 +90,7 @@ Result<> RunPolicy::read_files()
 		if (is_first_time)
 			(void)watched_.emplace_back(path).has_changed();
 		const auto read = [&] {
-			return read_named(session_, path).map([&](Document each) {
+			return read_named(session_, path).transform([&](Document each) {
 				documents.push_back(std::move(each));
 			});
 		};
@@ -126,7 +126,7 @@ Result<> RunPolicy::apply()
 		       .body = policy.document().compact(),
 		       .content_type = json_type,
 		       .patience = policy_patience})
-		.map([](const Answer &) {});
+		.transform([](const Answer &) {});
 }
 
 std::string RunPolicy::reload()

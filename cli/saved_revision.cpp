@@ -62,7 +62,7 @@ Result<std::optional<std::string>> policy_in_saved_revision(std::string_view fil
 {
 	std::string converted;
 	const auto utf8 = utf8_of(file, converted);
-	if (!utf8 || utf8->find("\"document\"") == std::string_view::npos)
+	if (!utf8 || !utf8->contains("\"document\""))
 		return std::nullopt; // This avoids parsing an ordinary policy, which can be large.
 	const auto saved = Json::parse(*utf8);
 	if (!saved || !(*saved)["document"].is_object() || (*saved)["revision"].is_null())

@@ -12,7 +12,7 @@ Result<> change_secret(const Session &session, const char *method, const Json &b
 	const std::string name = session.words.get("NAME");
 	return session.client()
 		.send_json(method, "/api/v1/secrets/" + percent_encoded(name), body)
-		.map([&](const Answer &) {
+		.transform([&](const Answer &) {
 			session.done("secret " + name + done, Json::object({{"name", name}}));
 		});
 }

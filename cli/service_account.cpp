@@ -15,7 +15,7 @@ Result<Json> find_account(const Session &session, const std::string &words)
 {
 	const auto answer = session.client().get(accounts_path);
 	if (!answer)
-		return tl::unexpected(answer.error());
+		return std::unexpected(answer.error());
 	const Json *found = nullptr;
 	for (const Json &account : answer->json.items()) {
 		if (account["id"].text() == words)
@@ -51,7 +51,7 @@ Result<> update_account(const Session &session)
 {
 	const auto account = find_account(session, session.words.get("ACCOUNT"));
 	if (!account)
-		return tl::unexpected(account.error());
+		return std::unexpected(account.error());
 	const auto field = [&](const char *option, const char *key) -> Json {
 		return session.words.has(option) ? Json(session.words.get(option)) : (*account)[key];
 	};
@@ -70,11 +70,11 @@ Result<> disable_account(const Session &session)
 {
 	const auto account = find_account(session, session.words.get("ACCOUNT"));
 	if (!account)
-		return tl::unexpected(account.error());
+		return std::unexpected(account.error());
 	const auto answer = session.client().send_json(
 		"DELETE", account_path(*account) + created_query(session.words), {});
 	if (!answer)
-		return tl::unexpected(answer.error());
+		return std::unexpected(answer.error());
 	session.warn_of(answer->response);
 	session.done(text("disabled service account ", (*account)["name"].text(), " (",
 			  (*account)["id"].text(), "); its tokens are revoked"),
@@ -86,7 +86,7 @@ Result<> mint_token(const Session &session)
 {
 	const auto account = find_account(session, session.words.get("ACCOUNT"));
 	if (!account)
-		return tl::unexpected(account.error());
+		return std::unexpected(account.error());
 	Json body = Json::object();
 	for (const auto &[option, key] : {std::pair{"--name", "name"}, {"--role", "role"}})
 		if (session.words.has(option))
@@ -111,7 +111,7 @@ Result<> list_tokens(const Session &session)
 {
 	const auto account = find_account(session, session.words.get("ACCOUNT"));
 	if (!account)
-		return tl::unexpected(account.error());
+		return std::unexpected(account.error());
 	return session.show(account_path(*account) + "/tokens", as_list(session.style,
 									{{"ID", "id"},
 									 {"NAME", "name"},
@@ -128,14 +128,14 @@ Result<> revoke_token(const Session &session)
 {
 	const auto account = find_account(session, session.words.get("ACCOUNT"));
 	if (!account)
-		return tl::unexpected(account.error());
+		return std::unexpected(account.error());
 	const std::string token = session.words.get("TOKEN_ID");
 	const auto answer = session.client().send_json(
 		"DELETE",
 		account_path(*account) + "/tokens/" + percent_encoded(token) + created_query(session.words),
 		{});
 	if (!answer)
-		return tl::unexpected(answer.error());
+		return std::unexpected(answer.error());
 	session.warn_of(answer->response);
 	session.done(text("revoked token ", token), Json::object({{"id", token}, {"status", "revoked"}}));
 	return {};

@@ -30,7 +30,7 @@ Result<> end_session(Session &session)
 	const std::string id = session.words.get("ID");
 	return session.client()
 		.send_json("DELETE", "/api/v1/auth/sessions/" + percent_encoded(id), {})
-		.map([&](const Answer &answer) {
+		.transform([&](const Answer &answer) {
 			session.done("ended session " + id, Json::object({{"id", id}, {"ended", true}}));
 			session.warn_of(answer.response);
 		});

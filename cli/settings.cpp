@@ -50,7 +50,7 @@ Result<> check_choice(const std::string &word, const Words &words)
 	if (word == "default")
 		return fail(ErrorKind::invalid_argument, "--for cannot be used with default");
 	const auto duration_s = parse_duration_s(words.get("--for"));
-	return duration_s ? Result<>() : tl::unexpected(duration_s.error());
+	return duration_s ? Result<>() : std::unexpected(duration_s.error());
 }
 
 Handler command_for(const records::NodeSetting &setting)

@@ -21,7 +21,7 @@ Result<> send_file(const Session &session, const char *method, const std::string
 	const std::string file = session.words.get("FILE");
 	const auto body = read_object(session.world, file);
 	if (!body)
-		return tl::unexpected(body.error());
+		return std::unexpected(body.error());
 	auto sent = session.send(method, path, *body, as_object(session.style));
 	if (!sent && sent.error().kind == ErrorKind::invalid_argument)
 		sent.error().what = text(file, ": ", sent.error().what);
@@ -35,7 +35,7 @@ Result<> erase(const Session &session)
 {
 	const auto answer = session.client().send_json("DELETE", path_of(session), {});
 	if (!answer)
-		return tl::unexpected(answer.error());
+		return std::unexpected(answer.error());
 	const std::string id = session.words.get("ID");
 	session.done(text("deleted SSO provider ", id), Json::object({{"id", id}, {"deleted", true}}));
 	session.warn_of(answer->response);
@@ -46,7 +46,7 @@ Result<> test(const Session &session)
 {
 	const auto answer = session.client().send_json("POST", path_of(session) + "/test", {});
 	if (!answer)
-		return tl::unexpected(answer.error());
+		return std::unexpected(answer.error());
 	session.print(described(answer->json, session.style));
 	if (!answer->json["ok"].truth())
 		return fail(ErrorKind::unavailable, "the provider failed the test");

@@ -71,7 +71,7 @@ Result<Answer> ask_checks(const Session &session, const std::string &path)
 {
 	auto answer = session.client().send({.path = path, .accept_status = 503});
 	if (answer && answer->json["checks"].is_null())
-		return tl::unexpected(error_of(answer->response, "GET", path));
+		return std::unexpected(error_of(answer->response, "GET", path));
 	return answer;
 }
 
@@ -81,7 +81,7 @@ Result<> show_ready(const Session &session)
 	const auto answer =
 		ask_checks(session, session.words.has("--dataplane") ? "/ready/dataplane" : "/ready");
 	if (!answer)
-		return tl::unexpected(answer.error());
+		return std::unexpected(answer.error());
 	const bool is_ready = answer->json["ready"].truth();
 	if (session.is_table())
 		session.print((is_ready ? green("ready", session.style) : red("NOT READY", session.style)) +

@@ -31,7 +31,7 @@ Result<> dump(const Session &session)
 						   .headers = {{"x-neuwerk-cluster-sysdump-fanout", "1"}},
 						   .patience = collection_patience});
 	if (!answer)
-		return tl::unexpected(answer.error());
+		return std::unexpected(answer.error());
 	const std::string &archive = answer->response.body;
 	if (!archive.starts_with("\x1f\x8b")) // RFC 1952 §2.3.1
 		return fail(ErrorKind::internal, "sysdump: the response is not a gzip archive");

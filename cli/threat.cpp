@@ -20,7 +20,7 @@ Result<> list_threats(Session &session)
 		for (const std::string &value : session.words.all(option))
 			query.add(key, value);
 	query.add("alertable_only", session.words.has("--alertable") ? "true" : "");
-	return session.client().get(query.path()).map([&](const Answer &answer) {
+	return session.client().get(query.path()).transform([&](const Answer &answer) {
 		session.print(render_threats(answer.json, session.style));
 		session.warn_of(answer.response);
 		for (const std::string &warning : node_warnings(answer.json))
@@ -55,7 +55,7 @@ Result<> delete_silence(Session &session)
 	const std::string id = session.words.get("ID");
 	return session.client()
 		.send_json("DELETE", silences_path + '/' + percent_encoded(id), {})
-		.map([&](const Answer &) {
+		.transform([&](const Answer &) {
 			session.done("deleted silence " + id, Json::object({{"id", id}, {"deleted", true}}));
 		});
 }

@@ -1,7 +1,7 @@
 # Lists the precompiled headers. They are those of the libraries, so an edit of ours recompiles only its users.
 set(library_headers <algorithm> <array> <atomic> <charconv> <chrono> <condition_variable> <cstdint> <cstring> <deque>
 	<functional> <map> <memory> <mutex> <optional> <ranges> <set> <span> <string> <string_view> <thread> <utility> <variant>
-	<vector> <filesystem> <fstream> <future> <random> <sstream> <unordered_map> <tl/expected.hpp> <boost/json.hpp>
+	<vector> <filesystem> <fstream> <future> <random> <sstream> <unordered_map> <expected> <boost/json.hpp>
 	<grpcpp/grpcpp.h> <google/protobuf/message.h>)
 # Some libraries add these options to their users, so the precompiled headers need them too.
 add_compile_options(-pthread)

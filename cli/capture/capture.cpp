@@ -69,7 +69,7 @@ Result<Json> download_capture(const Session &session, const Query &capture, Capt
 		if (!part)
 			return fail(part.error().kind, "the capture is incomplete: " + part.error().what);
 		if (part->response.header("content-type").starts_with("application/json"))
-			return is_writable.map([&](bool) { return part->json; });
+			return is_writable.transform([&](bool) { return part->json; });
 		offset += part->response.body.size();
 		if (is_writable.value_or(false))
 			is_writable = file.write(part->response.body);
@@ -127,7 +127,7 @@ Result<> run_capture(const Session &session)
 std::vector<Handler> capture_handlers() // NOLINT(misc-use-internal-linkage): commands.cpp declares it
 {
 	return {{.words = "capture", .run = run_capture, .check = [](const Words &words) {
-			 return start_path(words).map([](const std::string &) {});
+			 return start_path(words).transform([](const std::string &) {});
 		 }}};
 }
 

@@ -26,7 +26,7 @@ Result<> CaptureFile::open()
 		file_ = Fd(::open(path_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
 	struct stat status {};
 	if (!file_ || fstat(file_.get(), &status) != 0)
-		return tl::unexpected(system_error("create", path_, errno));
+		return std::unexpected(system_error("create", path_, errno));
 	is_regular_ = S_ISREG(status.st_mode);
 	return {};
 }
@@ -35,7 +35,7 @@ Result<bool> CaptureFile::write(std::string_view blocks)
 {
 	const auto cut_off_rest = [&] { return !is_regular_ || ftruncate(file_.get(), written_bytes_) == 0; };
 	if (written_bytes_ == 0 && !cut_off_rest())
-		return tl::unexpected(system_error("truncate", path_, errno));
+		return std::unexpected(system_error("truncate", path_, errno));
 	for (std::string_view rest = blocks; !rest.empty();) {
 		const ssize_t count = ::write(file_ ? file_.get() : STDOUT_FILENO, rest.data(), rest.size());
 		if (count >= 0) {
@@ -45,7 +45,7 @@ Result<bool> CaptureFile::write(std::string_view blocks)
 		} else if (errno != EINTR) {
 			const Error error = system_error("write", file_ ? path_ : "standard output", errno);
 			(void)cut_off_rest();
-			return tl::unexpected(error);
+			return std::unexpected(error);
 		}
 	}
 	written_bytes_ += static_cast<off_t>(blocks.size());

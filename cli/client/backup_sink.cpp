@@ -19,7 +19,7 @@ Result<> BackupSink::open()
 	constexpr std::string_view suffix = ".part";
 	part_ = text(path_, ".XXXXXX", suffix);
 	file_ = Fd(mkostemps(part_.data(), static_cast<int>(suffix.size()), O_CLOEXEC)); // mode 0600
-	return file_ ? Result<>() : tl::unexpected(system_error("create", path_, errno));
+	return file_ ? Result<>() : std::unexpected(system_error("create", path_, errno));
 }
 
 bool BackupSink::write(std::string_view chunk)
@@ -51,7 +51,7 @@ Result<> BackupSink::close(const std::string &expected_bytes)
 		fault_ = system_error("fsync", part_, errno);
 	if (fault_) {
 		give_up();
-		return tl::unexpected(*fault_);
+		return std::unexpected(*fault_);
 	}
 	if (is_output())
 		return {};

@@ -79,7 +79,7 @@ Result<Contexts> read_document(const std::string &path, const yaml::Value &docum
 				const std::string name = name_of(*value.keys[k]);
 				auto target = read_target(path, name, *value.items[k]);
 				if (!target)
-					return tl::unexpected(target.error());
+					return std::unexpected(target.error());
 				contexts.targets[name] = std::move(*target);
 			}
 		} else {
@@ -107,10 +107,10 @@ Result<Contexts> read_contexts(Files &files, const std::string &path)
 	if (!content && content.error().kind == ErrorKind::not_found)
 		return Contexts{};
 	if (!content)
-		return tl::unexpected(content.error());
+		return std::unexpected(content.error());
 	const auto words = decoded(*content, path);
 	if (!words)
-		return tl::unexpected(words.error());
+		return std::unexpected(words.error());
 	const auto tree = yaml::read_tree(*words);
 	if (!tree)
 		return fail(ErrorKind::invalid_argument, text(path, ": ", tree.error().what));
@@ -204,12 +204,12 @@ Result<Target> choose_target(const Wanted &wanted, const Contexts &contexts, con
 	else
 		target.socket = default_socket;
 	if (!taken)
-		return tl::unexpected(taken.error());
+		return std::unexpected(taken.error());
 	if (!target.socket.empty())
 		return Target{.socket = target.socket}; // whoever may open it is known by that
 	auto server = parse_server(target.server);
 	if (!server)
-		return tl::unexpected(server.error());
+		return std::unexpected(server.error());
 	target.server = std::move(*server);
 	if (!wanted.ca.empty())
 		target.ca = wanted.ca;
@@ -227,7 +227,7 @@ Result<Target> choose_target(const Wanted &wanted, const Contexts &contexts, con
 		return target;
 	auto token = token_in(target.token, origin);
 	if (!token)
-		return tl::unexpected(token.error());
+		return std::unexpected(token.error());
 	target.token = std::move(*token);
 	return target;
 }

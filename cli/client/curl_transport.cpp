@@ -134,7 +134,7 @@ public:
 private:
 	Result<Response> run(const Request &request, Call &call);
 	void prepare(const Request &request, Call &call);
-	[[nodiscard]] tl::unexpected<Error> error_of(CURLcode code, const Call &call) const;
+	[[nodiscard]] std::unexpected<Error> error_of(CURLcode code, const Call &call) const;
 	[[nodiscard]] Result<> look_at_socket() const;
 
 	TransportOptions options_;
@@ -152,7 +152,7 @@ Result<> CurlTransport::look_at_socket() const
 		return fail(ErrorKind::forbidden, text("may not open ", socket, ": permission denied"),
 			    ErrorCause::socket_forbidden);
 	SystemFiles files;
-	return tl::unexpected(why_silent(files, socket, false));
+	return std::unexpected(why_silent(files, socket, false));
 }
 
 void CurlTransport::prepare(const Request &request, Call &call)
@@ -201,7 +201,7 @@ void CurlTransport::prepare(const Request &request, Call &call)
 	}
 }
 
-tl::unexpected<Error> CurlTransport::error_of(CURLcode code, const Call &call) const
+std::unexpected<Error> CurlTransport::error_of(CURLcode code, const Call &call) const
 {
 	const bool is_local = !options_.target.socket.empty();
 	const std::string peer = is_local ? options_.target.socket : options_.target.server;
@@ -213,7 +213,7 @@ tl::unexpected<Error> CurlTransport::error_of(CURLcode code, const Call &call) c
 	case CURLE_COULDNT_CONNECT:
 		if (is_local) {
 			SystemFiles files;
-			return tl::unexpected(why_silent(files, peer, true));
+			return std::unexpected(why_silent(files, peer, true));
 		}
 		return fail(ErrorKind::unavailable, text("cannot connect to ", peer, ": ", words),
 			    ErrorCause::connect_failed);
@@ -233,7 +233,7 @@ tl::unexpected<Error> CurlTransport::error_of(CURLcode code, const Call &call) c
 			    ErrorCause::untrusted_certificate);
 	case CURLE_SSL_CACERT_BADFILE:
 		if (access(options_.target.ca.c_str(), R_OK) != 0)
-			return tl::unexpected(system_error("--ca", options_.target.ca, errno));
+			return std::unexpected(system_error("--ca", options_.target.ca, errno));
 		return fail(ErrorKind::invalid_argument,
 			    text("--ca ", options_.target.ca, ": cannot be read as PEM certificates"));
 	case CURLE_SSL_CONNECT_ERROR:

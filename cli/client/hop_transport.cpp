@@ -114,7 +114,7 @@ private:
 		return response;
 	}
 
-	static tl::unexpected<Error> refusal(const std::string &endpoint, const grpc::Status &status)
+	static std::unexpected<Error> refusal(const std::string &endpoint, const grpc::Status &status)
 	{
 		ErrorKind kind = kind_of_grpc_code(status.error_code());
 		std::string cause;

@@ -151,7 +151,7 @@ TEST_CASE("the client presents the local certificate, and refuses a node of anot
 	const auto refused = ask("others");
 	REQUIRE_FALSE(refused);
 	CHECK(refused.error().kind == ErrorKind::unavailable);
-	CHECK(refused.error().what.find("belongs to another cluster") != std::string::npos);
+	CHECK(refused.error().what.contains("belongs to another cluster"));
 	CHECK(member.heads.size() == 1);
 }
 
@@ -177,7 +177,7 @@ TEST_CASE("a member is reached by the name or the address that its certificate h
 	}
 	const auto refused = ask("127.0.0.1");
 	REQUIRE_FALSE(refused);
-	CHECK(refused.error().what.find("or advertises another address") != std::string::npos);
+	CHECK(refused.error().what.contains("or advertises another address"));
 	CHECK(member.heads.size() == 2);
 }
 
@@ -253,6 +253,6 @@ TEST_CASE("no request is sent without a node certificate")
 	const auto channel = dial_by_tls(files, directory / "tls")("127.0.0.1:1");
 	REQUIRE_FALSE(channel);
 	CHECK(channel.error().kind == ErrorKind::not_found);
-	CHECK(channel.error().what.find("/tls/ca.crt") != std::string::npos);
-	CHECK(channel.error().what.find("--cluster-tls-dir") != std::string::npos);
+	CHECK(channel.error().what.contains("/tls/ca.crt"));
+	CHECK(channel.error().what.contains("--cluster-tls-dir"));
 }

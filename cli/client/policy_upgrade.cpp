@@ -143,7 +143,7 @@ Result<> replace_file(Files &files, const std::string &path, std::string_view co
 	if (error || stat(real.c_str(), &old) != 0 || !S_ISREG(old.st_mode))
 		return fail(ErrorKind::invalid_argument, path + " is not a regular file");
 	// Only root can give a file away.
-	return write_whole(files, real, content, old.st_mode & ACCESSPERMS).map([&] {
+	return write_whole(files, real, content, old.st_mode & ACCESSPERMS).transform([&] {
 		std::ignore = chown(real.c_str(), old.st_uid, old.st_gid);
 	});
 }

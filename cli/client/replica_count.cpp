@@ -39,9 +39,8 @@ public:
 private:
 	static Request waiting(Request request)
 	{
-		if (request.path.find("wait=required") == std::string::npos)
-			request.path += text(request.path.find('?') == std::string::npos ? '?' : '&',
-					     "wait=required");
+		if (!request.path.contains("wait=required"))
+			request.path += text(!request.path.contains('?') ? '?' : '&', "wait=required");
 		request.patience += members_timeout;
 		return request;
 	}

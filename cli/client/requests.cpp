@@ -79,7 +79,7 @@ Result<Answer> Client::send(const Request &request)
 	const bool is_answer = (response.status >= 200 && response.status <= 299) ||
 			       response.status == request.accept_status;
 	if (!is_answer)
-		return tl::unexpected(error_of(response, request.method, request.path));
+		return std::unexpected(error_of(response, request.method, request.path));
 	Answer answer{std::move(response), {}};
 	if (auto json = Json::parse(answer.response.body))
 		answer.json = std::move(*json);
@@ -105,7 +105,7 @@ Result<Response> Client::download(Request request, const std::function<bool(std:
 	auto response = transport_.stream(
 		request, [] {}, take);
 	if (response && response->status != 200)
-		return tl::unexpected(error_of(*response, request.method, request.path));
+		return std::unexpected(error_of(*response, request.method, request.path));
 	return response;
 }
 
@@ -116,7 +116,7 @@ Result<> Client::stream(const std::string &path, const std::function<void()> &op
 	const auto response = NW_TRY(transport_.stream(
 		{.path = path}, opened, [&](std::string_view bytes) { return reader.feed(bytes, take); }));
 	if (response.status != 200)
-		return tl::unexpected(error_of(response, "GET", path));
+		return std::unexpected(error_of(response, "GET", path));
 	return {};
 }
 

@@ -57,7 +57,7 @@ bool is_token_character(char c)
 bool is_token(std::string_view words)
 {
 	return std::ranges::count(words, '.') == 2 && std::ranges::all_of(words, is_token_character) &&
-	       !words.starts_with('.') && !words.ends_with('.') && words.find("..") == words.npos;
+	       !words.starts_with('.') && !words.ends_with('.') && !words.contains("..");
 }
 
 // Returns the words of a line that may be a token, without comments, prefixes and quotes.
@@ -105,7 +105,7 @@ Result<std::string> token_in(std::string_view bytes, const std::string &origin)
 		return fail(ErrorKind::invalid_argument, text(origin, ": ", cause));
 	};
 	auto content = NW_TRY(decoded(bytes, origin));
-	if (content.find("-----BEGIN ") != std::string::npos)
+	if (content.contains("-----BEGIN "))
 		return no_token("this is a PEM certificate or key, not a token: pass certificates with --ca");
 	if (const auto json = Json::parse(content); json && json->is_object()) {
 		const std::string token = (*json)["token"].text();

@@ -25,12 +25,10 @@ public:
 	{
 		auto response = way_->exchange(request);
 		bool is_old = response && response->header(stale_header) == "true";
-		const bool may_be_old =
-			request.method == "GET" && request.path.find("consistency=") == std::string::npos;
+		const bool may_be_old = request.method == "GET" && !request.path.contains("consistency=");
 		if (response && may_be_old && cause_of(*response) == ErrorCause::no_leader) {
 			Request local = request;
-			local.path += text(request.path.find('?') == std::string::npos ? '?' : '&',
-					   "consistency=local");
+			local.path += text(!request.path.contains('?') ? '?' : '&', "consistency=local");
 			auto own = way_->exchange(local);
 			is_old = own && own->status >= 200 && own->status <= 299;
 			if (is_old)

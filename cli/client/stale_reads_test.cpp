@@ -55,7 +55,7 @@ TEST_CASE("the error code decides, whatever the message says")
 		ctl.answer(503, R"({"error":"reworded"})", {{"x-neuwerk-error", "no_leader"}});
 	CHECK(ctl({"cluster", "members", "list"}) == 8);
 	CHECK(ctl.requests.size() == 2);
-	CHECK(ctl.error.find("reworded; the cluster has no quorum") != std::string::npos);
+	CHECK(ctl.error.contains("reworded; the cluster has no quorum"));
 
 	CHECK(ctl.answer(503, no_leader,
 			 {{"x-neuwerk-error", "of_a_later_release"}})({"policy", "confirm"}) == 8);

@@ -54,7 +54,7 @@ std::string_view take(std::string_view &rest, bool (*belongs)(char))
 	return part;
 }
 
-tl::unexpected<Error> no_duration(std::string_view words, std::string_view cause)
+std::unexpected<Error> no_duration(std::string_view words, std::string_view cause)
 {
 	return fail(ErrorKind::invalid_argument,
 		    text('\'', words, "' is not a duration such as 90s, 5m, 12h or 7d", cause));

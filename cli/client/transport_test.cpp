@@ -91,7 +91,7 @@ TEST_CASE("a request and its response pass through the socket unchanged")
 	CHECK(server.request.ends_with("\r\n\r\na: b\n"));
 	for (const char *line : {"Content-Type: application/yaml\r\n", "Content-Length: 5\r\n",
 				 "If-Match: \"7\"\r\n", "Authorization: Bearer secret-token\r\n"})
-		CHECK(server.request.find(line) != std::string::npos);
+		CHECK(server.request.contains(line));
 }
 
 TEST_CASE("a POST without a body declares that, and has no form content type")
@@ -102,8 +102,8 @@ TEST_CASE("a POST without a body declares that, and has no form content type")
 	REQUIRE(response);
 	CHECK(response->status == 204);
 	server.join();
-	CHECK(server.request.find("Content-Length: 0\r\n") != std::string::npos);
-	CHECK(server.request.find("Content-Type") == std::string::npos);
+	CHECK(server.request.contains("Content-Length: 0\r\n"));
+	CHECK(!server.request.contains("Content-Type"));
 }
 
 TEST_CASE("debug output shows headers and no secret")
@@ -114,10 +114,10 @@ TEST_CASE("debug output shows headers and no secret")
 	std::string debug;
 	REQUIRE(transport_to(directory / "s", &debug)->exchange({.path = "/x"}));
 	CHECK(debug.starts_with("> GET /x HTTP/1.1\n> Host: localhost\n"));
-	CHECK(debug.find("> Authorization: <redacted>\n") != std::string::npos);
-	CHECK(debug.find("< HTTP/1.1 200 OK\n< Set-Cookie: <redacted>\n") != std::string::npos);
-	CHECK(debug.find("secret-token") == std::string::npos);
-	CHECK(debug.find("abc") == std::string::npos);
+	CHECK(debug.contains("> Authorization: <redacted>\n"));
+	CHECK(debug.contains("< HTTP/1.1 200 OK\n< Set-Cookie: <redacted>\n"));
+	CHECK(!debug.contains("secret-token"));
+	CHECK(!debug.contains("abc"));
 }
 
 TEST_CASE("each kind of connection failure has its own message")
@@ -184,5 +184,5 @@ TEST_CASE("a stream is delivered as it arrives, and its end is an error unless t
 	CHECK(refused->body == "no");
 	CHECK(opened == 1);
 	third.join();
-	CHECK(third.request.find("Accept: text/event-stream\r\n") != std::string::npos);
+	CHECK(third.request.contains("Accept: text/event-stream\r\n"));
 }

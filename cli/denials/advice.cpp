@@ -16,7 +16,7 @@ constexpr std::size_t test_limit_count = 10'000; // of one document
 // `target` has one host and one port.
 Json test_of(const Destination &target)
 {
-	const bool is_ipv6 = target.host.find(':') != std::string::npos;
+	const bool is_ipv6 = target.host.contains(':');
 	Json test = Json::object({{"from", is_ipv6 ? relay::command_address6 : relay::command_address},
 				  {"to", target.method.empty() ? target.host : target.url()},
 				  {"expect", "allow"}});
@@ -145,19 +145,22 @@ Result<std::vector<std::string>> overridden_rules(Client client, const CommandPo
 		return {};
 	CommandPolicy without_options = policy;
 	without_options.allowed.clear();
-	return evaluate(client, std::move(without_options), probes).map([&](const Json::Array &results) {
-		std::set<std::string> warnings;
-		for (std::size_t position = 0; position < results.size(); position++) {
-			const Json &result = results[position];
-			const auto rule =
-				is_deny.find(text(result["group"].text(), '/', result["rule"].text()));
-			if (rule == is_deny.end() || (!rule->second && !owners[position]->method.empty()))
-				continue;
-			warnings.insert(text(owners[position]->option(), " overrides the ",
-					     rule->second ? "deny rule " : "HTTP rule ", rule->first));
-		}
-		return std::vector(warnings.begin(), warnings.end());
-	});
+	return evaluate(client, std::move(without_options), probes)
+		.transform([&](const Json::Array &results) {
+			std::set<std::string> warnings;
+			for (std::size_t position = 0; position < results.size(); position++) {
+				const Json &result = results[position];
+				const auto rule = is_deny.find(
+					text(result["group"].text(), '/', result["rule"].text()));
+				if (rule == is_deny.end() ||
+				    (!rule->second && !owners[position]->method.empty()))
+					continue;
+				warnings.insert(text(owners[position]->option(), " overrides the ",
+						     rule->second ? "deny rule " : "HTTP rule ",
+						     rule->first));
+			}
+			return std::vector(warnings.begin(), warnings.end());
+		});
 }
 
 } // namespace neuwerk::cli

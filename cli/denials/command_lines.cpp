@@ -72,7 +72,7 @@ std::uint16_t port_of(const CommandLine &line, std::size_t position, std::string
 {
 	if (after.starts_with(':'))
 		if (const auto port = port_in(after.substr(1, after.find_first_not_of(name_letters, 1) - 1));
-		    port != 0 && (before.find("://") != std::string_view::npos || !before.ends_with('@')))
+		    port != 0 && (before.contains("://") || !before.ends_with('@')))
 			return port;
 	if (const std::size_t scheme_end = before.rfind("://"); scheme_end != std::string_view::npos)
 		return scheme_port(before.substr(0, scheme_end));
@@ -105,12 +105,11 @@ Destinations services_in(const CommandLine &line, const std::string &host)
 					       after = word.substr(at + host.size());
 			const bool is_in_path = before.ends_with('/') && !before.ends_with("://");
 			// git and rsync leave HOST:PATH to ssh, whose own line has the port.
-			const bool is_for_ssh =
-				(program == "git" || program == "rsync") &&
-				(word.find("://") == std::string_view::npos || word.find("ssh://") < at);
+			const bool is_for_ssh = (program == "git" || program == "rsync") &&
+						(!word.contains("://") || word.find("ssh://") < at);
 			if (is_in_path || is_for_ssh || after.find_first_of(name_letters) == 0 ||
 			    after.starts_with('@') || after.starts_with("://") ||
-			    (!before.empty() && name_letters.find(before.back()) != std::string_view::npos))
+			    (!before.empty() && name_letters.contains(before.back())))
 				continue;
 			const std::uint16_t port = port_of(line, position, before, after);
 			const bool is_web = port == http_port || port == https_port;

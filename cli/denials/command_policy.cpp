@@ -109,8 +109,7 @@ Json last_group(const std::vector<PolicyFile> &files)
 std::vector<std::string> long_forms(const Destination &destination, const std::vector<std::string> &domains)
 {
 	std::vector<std::string> forms;
-	if (!destination.is_name() || destination.host.starts_with('.') ||
-	    destination.host.find('*') != std::string::npos)
+	if (!destination.is_name() || destination.host.starts_with('.') || destination.host.contains('*'))
 		return forms;
 	for (const std::string &domain : domains)
 		if (const auto form = Destination::parse(destination.host + '.' + domain))

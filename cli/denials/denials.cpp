@@ -222,7 +222,7 @@ void guess_services(const Evidence &evidence, std::vector<Denial> &denials)
 		const std::string program = program_of(line);
 		bool names_server =
 			program == "git" || std::ranges::any_of(line, [](const std::string &word) {
-				return word.find("://") != std::string::npos;
+				return word.contains("://");
 			});
 		for (const Denial &denial : lookups)
 			for (const Destination &service : services_in(line, denial.destination.host)) {

@@ -17,18 +17,17 @@ namespace {
 constexpr std::uint64_t echo_request = 8, echo_request6 = 128;
 constexpr std::string_view capitals = "ABCDEFGHIJKLMNOPQRSTUVWXYZ";
 
-tl::unexpected<Error> invalid(const char *why)
+std::unexpected<Error> invalid(const char *why)
 {
 	return fail(ErrorKind::invalid_argument, why);
 }
 
 Result<std::string> parse_host(const std::string &written)
 {
-	if (written.find(':') == std::string::npos &&
-	    written.find_first_not_of("0123456789./") != std::string::npos)
+	if (!written.contains(':') && written.find_first_not_of("0123456789./") != std::string::npos)
 		return hosts::parse_entry(written);
-	return written.find('/') == std::string::npos ? parse_address(written).map(format_address)
-						      : parse_network(written).map(format_network);
+	return !written.contains('/') ? parse_address(written).transform(format_address)
+				      : parse_network(written).transform(format_network);
 }
 
 Result<Destination> with_service(const std::string &host, std::string service)
@@ -85,7 +84,7 @@ Result<Destination> parse_request(const std::string &method, const std::string &
 
 std::string bracketed(const std::string &host)
 {
-	return host.find(':') == std::string::npos ? host : '[' + host + ']';
+	return !host.contains(':') ? host : '[' + host + ']';
 }
 
 Json request_selector(const Destination &destination)
@@ -157,7 +156,7 @@ Json Destination::rule(const std::vector<std::string> &aliases) const
 	} else if (is_name()) { // The appliance forwards no other ICMP than ping.
 		match.set("proto", Json::Array{"icmp", "icmpv6"});
 	} else {
-		const bool is_ipv4 = host.find(':') == std::string::npos;
+		const bool is_ipv4 = !host.contains(':');
 		match.set("proto", is_ipv4 ? "icmp" : "icmpv6");
 		match.set("icmp_types", Json::Array{is_ipv4 ? echo_request : echo_request6});
 	}
@@ -169,9 +168,9 @@ Json Destination::rule(const std::vector<std::string> &aliases) const
 Result<Destinations> parse_allowed(const std::string &written)
 {
 	if (!written.starts_with('@'))
-		return Destination::parse(written).map(
+		return Destination::parse(written).transform(
 			[](Destination parsed) { return Destinations{std::move(parsed)}; });
-	return hosts::find_preset(written.substr(1)).map([](const hosts::Preset *preset) {
+	return hosts::find_preset(written.substr(1)).transform([](const hosts::Preset *preset) {
 		Destinations all;
 		for (const std::string_view host : preset->hosts)
 			for (const std::uint16_t port : preset->ports)

@@ -105,9 +105,8 @@ void keep_names_resolving(const Json &document, Json::Array &groups)
 	const auto found = std::ranges::find_if(rules, [](const Json &rule) {
 		const std::string protocols = rule["match"]["proto"].text();
 		return allows(rule) && !has_addresses(rule) &&
-		       std::ranges::none_of(std::array{"esp", "gre", "50", "47"}, [&](const char *each) {
-			       return protocols.find(each) != std::string::npos;
-		       });
+		       std::ranges::none_of(std::array{"esp", "gre", "50", "47"},
+					    [&](const char *each) { return protocols.contains(each); });
 	});
 	if (found == rules.end())
 		return;
@@ -137,7 +136,7 @@ PolicyFile::PolicyFile(std::string file_name, const Json &stored)
 		if (!has_one_group && std::ranges::none_of(sources, has_command))
 			continue;
 		mentions_ipv6_ |= std::ranges::any_of(
-			sources, [](const std::string &each) { return each.find(':') != std::string::npos; });
+			sources, [](const std::string &each) { return each.contains(':'); });
 		if (!add_group(group))
 			break;
 	}
@@ -181,7 +180,7 @@ bool PolicyFile::opens_ipv6_unnoticed() const
 {
 	const Json::Array rules = rules_in(groups);
 	const auto has_ipv6 = [](const Json &rule) {
-		return rule["match"]["dst_cidrs"].text().find(':') != std::string::npos;
+		return rule["match"]["dst_cidrs"].text().contains(':');
 	};
 	const auto opens = [](const Json &rule) { return allows(rule) && !has_addresses(rule); };
 	return !mentions_ipv6_ && std::ranges::none_of(rules, has_ipv6) &&

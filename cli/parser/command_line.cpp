@@ -106,8 +106,7 @@ std::string fault_of_noun(const std::string &words, const std::string &extra)
 		return words.empty() ? "missing command" : text("missing ", first, " action");
 	if (words.empty())
 		return text("unknown command: ", extra);
-	return text("unknown ", words,
-		    words.find(' ') == std::string::npos ? " command: " : " action: ", extra);
+	return text("unknown ", words, !words.contains(' ') ? " command: " : " action: ", extra);
 }
 
 // Choices are case-insensitive.

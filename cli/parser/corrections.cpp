@@ -160,7 +160,7 @@ Line cut(const std::vector<std::string> &arguments)
 		line.options.push_back(is_secret ? "--token" : each);
 		if (is_secret)
 			line.options.emplace_back("JWT");
-		if (each.find('=') != std::string::npos || !takes_value(each) || i + 1 == arguments.size())
+		if (each.contains('=') || !takes_value(each) || i + 1 == arguments.size())
 			continue;
 		i++;
 		if (!is_secret)
@@ -173,7 +173,7 @@ std::string quoted(const std::string &word)
 {
 	const bool is_plain = !word.empty() && std::ranges::all_of(word, [](unsigned char c) {
 		return std::isalnum(c) || c >= 0x80 ||
-		       std::string_view("-_./:,=@%+").find(static_cast<char>(c)) != std::string_view::npos;
+		       std::string_view("-_./:,=@%+").contains(static_cast<char>(c));
 	});
 	if (is_plain)
 		return word;

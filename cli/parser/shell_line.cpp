@@ -10,7 +10,7 @@ namespace {
 
 bool is_one_of(char letter, std::string_view letters)
 {
-	return letters.find(letter) != std::string_view::npos;
+	return letters.contains(letter);
 }
 
 bool is_of_name(char letter)

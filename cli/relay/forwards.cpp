@@ -78,7 +78,7 @@ Result<> start_forward(Context &context, const Forward &forward)
 					   take_connection(context, forward, std::move(accepted));
 				   });
 		else if (const int error = errno; endpoint.address().is_v4() || error == EADDRINUSE)
-			return tl::unexpected(
+			return std::unexpected(
 				system_error("listen", text("localhost:", forward.port), error));
 	}
 	return {};

@@ -41,7 +41,7 @@ Result<> enter(NamespaceSockets &sockets, int network)
 {
 	return sockets.run([network]() -> Result<> {
 		if (setns(network, CLONE_NEWNET) != 0)
-			return tl::unexpected(system_error("enter", "a network namespace", errno));
+			return std::unexpected(system_error("enter", "a network namespace", errno));
 		return {};
 	});
 }

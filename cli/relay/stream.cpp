@@ -57,7 +57,7 @@ bool is_proxy_request(std::string_view bytes)
 	const std::size_t blank = bytes.substr(0, method_limit_bytes).find(' ');
 	const bool is_socks5 = bytes.size() > 2 && bytes[0] == 5 &&
 			       bytes.size() == 2U + static_cast<unsigned char>(bytes[1]);
-	return is_socks5 || (bytes.starts_with("CONNECT ") && bytes.find(" HTTP/1.") != bytes.npos) ||
+	return is_socks5 || (bytes.starts_with("CONNECT ") && bytes.contains(" HTTP/1.")) ||
 	       (blank != bytes.npos && bytes.substr(blank).starts_with(" http://"));
 }
 

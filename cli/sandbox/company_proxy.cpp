@@ -20,7 +20,7 @@ constexpr std::size_t exception_limit_count = 256; // of proxy.parent.except
 
 Result<CompanyProxy> parse_proxy(const std::string &written)
 {
-	const std::string url = written.find("://") == std::string::npos ? "http://" + written : written;
+	const std::string url = !written.contains("://") ? "http://" + written : written;
 	const std::unique_ptr<CURLU, decltype(&curl_url_cleanup)> parsed(curl_url(), curl_url_cleanup);
 	const auto part = [&](CURLUPart which) {
 		char *value = nullptr;
@@ -32,7 +32,7 @@ Result<CompanyProxy> parse_proxy(const std::string &written)
 	    part(CURLUPART_SCHEME) != "http")
 		return fail(ErrorKind::invalid_argument, "it is not an http:// URL");
 	return Destination::parse(part(CURLUPART_HOST) + ':' + part(CURLUPART_PORT))
-		.map([&](Destination server) {
+		.transform([&](Destination server) {
 			return CompanyProxy{std::move(server.host), server.port, part(CURLUPART_USER),
 					    part(CURLUPART_PASSWORD)};
 		});
@@ -63,7 +63,7 @@ std::vector<std::string> exceptions_in(std::string no_proxy)
 			Destination::parse(word.substr(std::min(word.find_first_not_of("*."), word.size())));
 		if (word == "*")
 			entries.insert(word);
-		else if (parsed && parsed->host.find('*') == std::string::npos)
+		else if (parsed && !parsed->host.contains('*'))
 			entries.insert(parsed->is_name() ? '.' + parsed->host : parsed->host);
 	}
 	return {entries.begin(), entries.end()};

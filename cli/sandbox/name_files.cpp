@@ -71,7 +71,7 @@ public:
 			return {};
 		const std::filesystem::path real = canonical(path_, error);
 		if (error)
-			return tl::unexpected(system_error("hide", path_.string(), error.value()));
+			return std::unexpected(system_error("hide", path_.string(), error.value()));
 		return hides_directory_ && real.filename() == copy_.filename()
 			       ? cover_file(real.parent_path(), copy_.parent_path())
 			       : cover_file(real, copy_);

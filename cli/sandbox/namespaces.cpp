@@ -33,7 +33,7 @@ namespace {
 
 Result<> call_result(long result, std::string_view what, std::string_view object)
 {
-	return result < 0 ? tl::unexpected(system_error(what, object, errno)) : Result<>();
+	return result < 0 ? std::unexpected(system_error(what, object, errno)) : Result<>();
 }
 
 Result<> mount_empty(const char *type, const std::string &directory, const char *options)
@@ -97,7 +97,7 @@ Result<pid_t> PidNamespace::fork_inside()
 {
 	const Fd own(open("/proc/self/ns/pid", O_RDONLY | O_CLOEXEC));
 	if (!own || (namespace_ ? setns(namespace_.get(), CLONE_NEWPID) : unshare(CLONE_NEWPID)) != 0)
-		return tl::unexpected(system_error("enter", "a PID namespace", errno));
+		return std::unexpected(system_error("enter", "a PID namespace", errno));
 	const pid_t child = fork();
 	if (child == 0)
 		return child;
@@ -106,7 +106,7 @@ Result<pid_t> PidNamespace::fork_inside()
 		namespace_ = Fd(open("/proc/self/ns/pid_for_children", O_RDONLY | O_CLOEXEC));
 	}
 	if (setns(own.get(), CLONE_NEWPID) != 0 || child < 0 || !namespace_)
-		return tl::unexpected(system_error("start", "a process", errno));
+		return std::unexpected(system_error("start", "a process", errno));
 	return child;
 }
 
@@ -117,7 +117,7 @@ Result<> PidNamespace::start_init()
 		return call_result(-1, "create", "a pipe");
 	const Fd reader(ends[0]);
 	init_pipe_ = Fd(ends[1]);
-	return fork_inside().map([&](pid_t child) {
+	return fork_inside().transform([&](pid_t child) {
 		if (child == 0)
 			run_init(reader.get());
 	});

@@ -247,7 +247,7 @@ std::string service_log()
 	return SystemFiles().read(log_path).value_or("");
 }
 
-tl::unexpected<Error> service_failure(const std::string &what)
+std::unexpected<Error> service_failure(const std::string &what)
 {
 	std::string log = service_log();
 	log.erase(log.find_last_not_of('\n') + 1);

@@ -32,6 +32,6 @@ private:
 [[nodiscard]] Result<> become_service();
 [[nodiscard]] std::string service_log();
 // An error that ends with the last lines of that log.
-[[nodiscard]] tl::unexpected<Error> service_failure(const std::string &what);
+[[nodiscard]] std::unexpected<Error> service_failure(const std::string &what);
 
 } // namespace neuwerk::cli

@@ -14,7 +14,7 @@ namespace neuwerk::cli {
 
 namespace {
 
-tl::unexpected<Error> refused(const std::string &option, const std::string &why)
+std::unexpected<Error> refused(const std::string &option, const std::string &why)
 {
 	return fail(ErrorKind::invalid_argument, text(option, ": ", why));
 }
@@ -134,7 +134,7 @@ Result<RunOptions> RunOptions::parse(const Words &words)
 				       "--allow forwards the same port the other way");
 		options.published_ports.insert(port);
 	}
-	return check_files(words).map([&] { return options; });
+	return check_files(words).transform([&] { return options; });
 }
 
 relay::Openings RunOptions::openings() const

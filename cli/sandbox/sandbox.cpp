@@ -220,7 +220,7 @@ Result<Evidence> Sandbox::evidence_at(const std::string &path)
 				names.insert(grant["hostname"].text());
 		return names;
 	};
-	return Client(*api_).get(path).map([&](const Answer &answer) {
+	return Client(*api_).get(path).transform([&](const Answer &answer) {
 		Evidence evidence{answer.json["items"].items(), network_.reports, resolved_names};
 		std::erase_if(evidence.findings, [&](const Json &finding) {
 			return finding["dst_ip"].text() == marker_address &&

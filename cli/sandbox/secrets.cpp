@@ -34,7 +34,7 @@ Result<std::string> read_regular_file(const std::string &path)
 	const Fd file(open(path.c_str(), O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC));
 	struct stat status {};
 	if (!file || fstat(file.get(), &status) != 0)
-		return tl::unexpected(system_error("read", path, errno));
+		return std::unexpected(system_error("read", path, errno));
 	if (!S_ISREG(status.st_mode))
 		return fail(ErrorKind::invalid_argument, path + " is not a regular file");
 	return read_to_end(file.get(), path, secret_file_limit_bytes);
@@ -67,7 +67,7 @@ std::string unreplaced_warning(const Injection &injection, Variables &fields)
 					   [&](const Destination &each) { return covers(each.host, host); });
 	if (!can_carry_secret(place, name) || server == injection.servers.end())
 		return where + "; no option puts the value there";
-	const std::string_view quote = server->host.find('*') == std::string::npos ? "" : "'";
+	const std::string_view quote = !server->host.contains('*') ? "" : "'";
 	return text(where, ": --secret ", quote, injection.variable, '=',
 		    server->port == https_port ? server->host : server->spelling(), ',', place, '=', name,
 		    quote);
@@ -90,7 +90,7 @@ Result<RunSecrets> RunSecrets::read(const Caller &caller, const RunOptions &opti
 			}
 		}
 		if (!value)
-			return tl::unexpected(value.error());
+			return std::unexpected(value.error());
 		Injection &injection = secrets.injections.emplace_back(wanted);
 		injection.placeholder =
 			"neuwerk-" + crypto::to_hex(crypto::random_bytes(placeholder_random_bytes));
@@ -119,7 +119,7 @@ Result<std::string> RunSecrets::read_value(const std::string &variable) const
 	}
 	std::string value;
 	const auto read_file = [&] {
-		return read_regular_file(file->second).map([&](const std::string &content) {
+		return read_regular_file(file->second).transform([&](const std::string &content) {
 			value = trimmed(std::string_view(content));
 		});
 	};
@@ -156,9 +156,10 @@ std::vector<std::string> RunSecrets::renew(Client client)
 			continue;
 		std::string &current = values_[injection.variable];
 		const auto done = read_value(injection.variable).and_then([&](const std::string &value) {
-			return value == current
-				       ? Result<>()
-				       : store_value(client, injection, value).map([&] { current = value; });
+			return value == current ? Result<>()
+						: store_value(client, injection, value).transform([&] {
+							  current = value;
+						  });
 		});
 		if (done)
 			failing_.erase(injection.variable);

@@ -42,7 +42,7 @@ public:
 		NW_TRY(listen_at_free_name());
 		sudo_ = signals_ ? fork() : -1;
 		if (sudo_ < 0)
-			return tl::unexpected(system_error("start", "sudo", errno));
+			return std::unexpected(system_error("start", "sudo", errno));
 		if (sudo_ == 0) {
 			pthread_sigmask(SIG_SETMASK, &before, nullptr);
 			become_sudo();

@@ -64,7 +64,7 @@ Result<Handover> receive_state(Fd &socket)
 				read_to_end(descriptor.get(), "the environment", state_limit_bytes);
 			descriptor.reset();
 			NW_TRY(renumber(socket, descriptors));
-			return state.map(parse_state);
+			return state.transform(parse_state);
 		}
 		if (!descriptor || number <= STDERR_FILENO ||
 		    !descriptors.emplace(number, std::move(descriptor)).second)

@@ -30,7 +30,7 @@ std::string read_as_caller(World &world, const Caller &caller, const std::string
 {
 	std::string content;
 	(void)caller.with_file_access([&] {
-		return world.files->read(path).map([&](const std::string &read) { content = read; });
+		return world.files->read(path).transform([&](const std::string &read) { content = read; });
 	});
 	return content;
 }
@@ -97,7 +97,7 @@ std::string java_trust_store(std::string_view base, std::string_view pem)
 	}
 	for (const std::string_view certificate : certificates_in(pem)) {
 		std::string base64(certificate);
-		std::erase_if(base64, [](char letter) { return blanks.find(letter) != blanks.npos; });
+		std::erase_if(base64, [](char letter) { return blanks.contains(letter); });
 		const auto der = crypto::from_base64(base64);
 		if (!der)
 			continue;

@@ -59,7 +59,7 @@ Result<Target> target_of(const Command &command, const Words &words, World &worl
 	}
 	const auto token = given_token(command, words, world);
 	if (!token)
-		return tl::unexpected(token.error());
+		return std::unexpected(token.error());
 	Wanted wanted{.socket = words.get("--socket"),
 		      .server = words.get("--server"),
 		      .token = *token,
@@ -72,7 +72,7 @@ Result<Target> target_of(const Command &command, const Words &words, World &worl
 		    contexts_path(world.variable)) { // a service without a home has no contexts either
 		auto read = read_contexts(*world.files, *path);
 		if (!read)
-			return tl::unexpected(read.error());
+			return std::unexpected(read.error());
 		contexts = std::move(*read);
 	}
 	auto target = choose_target(wanted, contexts, world.variable);
@@ -123,7 +123,7 @@ TransportOptions options_of(Target target, const Words &words, const World &worl
 Result<> print_answer(const Session &session, const Result<Answer> &answer, const Session::Render &render)
 {
 	if (!answer)
-		return tl::unexpected(answer.error());
+		return std::unexpected(answer.error());
 	session.print(render(answer->json));
 	session.warn_of(answer->response);
 	return {};
@@ -150,7 +150,7 @@ Result<> run_order(const Order &order, World &world, Target &asked)
 	if (!order.command->handler.offline) {
 		auto target = target_of(*order.command, order.words, world);
 		if (!target)
-			return tl::unexpected(target.error());
+			return std::unexpected(target.error());
 		asked = *target;
 		transport = repeating_transport(
 			world.connect(options_of(std::move(*target), order.words, world, style)),
@@ -209,10 +209,10 @@ Result<Json> read_object(World &world, const std::string &path)
 {
 	const auto content = read_file(world, path);
 	if (!content)
-		return tl::unexpected(content.error());
+		return std::unexpected(content.error());
 	const auto words = decoded(*content, path);
 	if (!words)
-		return tl::unexpected(words.error());
+		return std::unexpected(words.error());
 	auto json = Json::parse(*words);
 	if (!json)
 		return fail(ErrorKind::invalid_argument, text(path, ": ", json.error().what));
@@ -255,7 +255,7 @@ Result<> Session::show_watched(const std::string &path, const Render &render) co
 	do {
 		const auto answer = client().get(path);
 		if (!answer)
-			return tl::unexpected(answer.error());
+			return std::unexpected(answer.error());
 		const std::string picture = render(answer->json);
 		is_watched ? redraw(picture) : print(picture);
 	} while (is_watched && world.pause(watch_pause));

@@ -168,7 +168,7 @@ TEST_CASE("an enum holds words of one spelling, and nothing else")
 			all += word.as_string();
 		}
 		CHECK(all.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_") == std::string::npos);
-		CHECK((all.find('-') == std::string::npos || all.find('_') == std::string::npos));
+		CHECK((!all.contains('-') || !all.contains('_')));
 	}
 }
 

@@ -22,7 +22,7 @@ constexpr std::string_view stats_document =
 	R"("cluster":{"is_leader":true,"current_term":0,"last_log_index":0,"last_applied":0,"node_count":1,)"
 	R"("follower_count":0,"followers_caught_up":0,"nodes":[]}})";
 
-tl::unexpected<Error> without_dataplane(std::string_view what)
+std::unexpected<Error> without_dataplane(std::string_view what)
 {
 	return fail(ErrorKind::unavailable, text(what, ": this host has no dataplane"));
 }
@@ -37,7 +37,7 @@ Result<policy::Accepted> accepted(const PolicyWrite &write)
 	if (!accepted)
 		return accepted;
 	if (auto compiled = policy::compile(accepted->policy, {}, {}); !compiled)
-		return tl::unexpected(compiled.error());
+		return std::unexpected(compiled.error());
 	return accepted;
 }
 
@@ -85,7 +85,7 @@ Result<PolicyWritten> PretendedAppliance::append(PolicyRecord record, const std:
 	auto committed = store_.write(
 		{.operations = {state::put("policy/pretended", record.document)}, .actor = author});
 	if (!committed)
-		return tl::unexpected(committed.error());
+		return std::unexpected(committed.error());
 	records_.push_back(record);
 	PolicyWritten written;
 	written.record = std::move(record);
@@ -97,7 +97,7 @@ Result<PolicyWritten> PretendedAppliance::write_policy(const PolicyWrite &write)
 {
 	const auto document = accepted(write);
 	if (!document)
-		return tl::unexpected(document.error());
+		return std::unexpected(document.error());
 	if (write.mode != "disabled" && write.mode != "audit" && write.mode != "enforce")
 		return fail(ErrorKind::invalid_argument, text("policy mode: '", write.mode, "'"));
 	const std::lock_guard lock(mutex_);
@@ -135,7 +135,7 @@ Result<PolicyReview> PretendedAppliance::validate_policy(const std::string &docu
 		document, is_yaml ? policy::Syntax::yaml : policy::Syntax::json,
 		{.writer = is_yaml || is_by_hand ? policy::Writer::person : policy::Writer::client});
 	if (!found)
-		return tl::unexpected(found.error());
+		return std::unexpected(found.error());
 	PolicyReview review;
 	for (const policy::Warning &warning : found->warnings)
 		review.warnings.push_back(text(warning.path, ": ", warning.what));
@@ -165,7 +165,7 @@ Result<PolicyWritten> PretendedAppliance::roll_back_policy(std::uint64_t revisio
 {
 	auto old = policy_at(revision);
 	if (!old)
-		return tl::unexpected(old.error());
+		return std::unexpected(old.error());
 	const std::lock_guard lock(mutex_);
 	old->message = message;
 	old->source = "rollback";
@@ -187,7 +187,7 @@ Result<> PretendedAppliance::reset_policy(const std::string &id, const std::stri
 	record.id = nil_id;
 	record.document = default_document;
 	const auto written = append(std::move(record), author);
-	return written ? Result<>() : tl::unexpected(written.error());
+	return written ? Result<>() : std::unexpected(written.error());
 }
 
 std::string PretendedAppliance::policy_status()

@@ -86,7 +86,7 @@ TEST_CASE("a data plane refuses a parent that is older than the previous release
 			message.mutable_welcome()->clear_accepts_rule_hits();
 	};
 	CHECK_FALSE(world.converges(1s));
-	CHECK(child.status().last_error.find("its release is too old: upgrade all") != std::string::npos);
+	CHECK(child.status().last_error.contains("its release is too old: upgrade all"));
 	child.meddle = {};
 	CHECK(world.converges(1min));
 }

@@ -82,8 +82,7 @@ TEST_CASE_FIXTURE(Canary, "a canary that has lost its baseline proves nothing")
 
 TEST_CASE_FIXTURE(Canary, "denied DNS queries stop the roll-out")
 {
-	CHECK(carry(40s, {.denied_queries = 1, .allowed = 1}).why.find("DNS queries were denied") !=
-	      std::string::npos);
+	CHECK(carry(40s, {.denied_queries = 1, .allowed = 1}).why.contains("DNS queries were denied"));
 }
 
 TEST_CASE_FIXTURE(Canary, "one lost name stops the roll-out, and only that of its revision")

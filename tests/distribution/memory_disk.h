@@ -20,7 +20,7 @@ struct MemoryDisk final : Files {
 	}
 	Result<> write_synced(const std::string &path, std::string_view content) override
 	{
-		return change().map([&] { files[path] = content; });
+		return change().transform([&] { files[path] = content; });
 	}
 	Result<> rename(const std::string &from, const std::string &to) override
 	{

@@ -92,8 +92,7 @@ TEST_CASE_FIXTURE(Staged, "a rise of denied packets stops the roll-out, unless i
 	denied_by_new_per_s = 25;
 	SUBCASE("by default")
 	{
-		CHECK(roll_out().find("packets were denied where the hour before lets expect") !=
-		      std::string::npos);
+		CHECK(roll_out().contains("packets were denied where the hour before lets expect"));
 		CHECK(reached == std::vector<long>{1});
 	}
 	SUBCASE("expected")

@@ -157,8 +157,7 @@ TEST_CASE("F8: a clone reports itself and stops, and the original continues")
 			world.run(1min);
 			const std::size_t rejoins = world.count(Kind::rejoined);
 			world.run(1min);
-			return clone.status().has_stopped &&
-			       clone.last_reason.find("cloned") != std::string::npos &&
+			return clone.status().has_stopped && clone.last_reason.contains("cloned") &&
 			       !world[4].status().has_stopped && world.is_whole() &&
 			       world.count(Kind::rejoined) == rejoins;
 		});

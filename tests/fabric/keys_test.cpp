@@ -65,7 +65,7 @@ TEST_CASE("the key is rotated under events and loss: no member fails, nothing is
 			REQUIRE(world[emitted++ % 5]->emit({"custom.load"}));
 	};
 	const KeyId new_id = world[0]->add_key(next_key).value();
-	CHECK(world[0]->use_key(new_id).error().what.find("add it there first") != std::string::npos);
+	CHECK(world[0]->use_key(new_id).error().what.contains("add it there first"));
 	CHECK(world[0]->remove_key(old_id).error().kind == ErrorKind::conflict);
 	for (const auto &step : std::vector<std::function<bool(Machine &)>>{
 		     [&](Machine &each) { return each->add_key(next_key).has_value(); },
@@ -108,8 +108,7 @@ TEST_CASE("settings that cannot work are refused by name")
 	};
 	CHECK(refusal([](Settings &each) { each.shared_keys[0].pop_back(); }) ==
 	      "fabric \"test\": it needs 1 to 4 shared keys of 32 bytes");
-	CHECK(refusal([](Settings &each) { each.endpoint.address = {}; }).find("0.0.0.0:9450") !=
-	      std::string::npos);
+	CHECK(refusal([](Settings &each) { each.endpoint.address = {}; }).contains("0.0.0.0:9450"));
 	CHECK(refusal([](Settings &each) {
 		      each.zone.resize(65, 'z');
 	      }).ends_with("the zone has 65 bytes, the limit is 64"));

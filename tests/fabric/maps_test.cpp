@@ -177,7 +177,7 @@ TEST_CASE("a clock that is two hours ahead overrules no other write, then or lat
 	CHECK(!world[0].read("key"));
 	CHECK(world[0].status().counters.ahead_of_clock > 0);
 	CHECK(!world[0].status().is_clock_off);
-	CHECK(world[2]->put("cache", "other", "", 1h).error().what.find("NTP") != std::string::npos);
+	CHECK(world[2]->put("cache", "other", "", 1h).error().what.contains("NTP"));
 
 	REQUIRE(world[0]->put("cache", "key", "right", 24h));
 	SUBCASE("it stays wrong")

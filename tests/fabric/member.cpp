@@ -47,9 +47,9 @@ Result<std::string> obey(Fabric &fabric, const std::string &line)
 	std::istringstream(line) >> verb >> first >> second;
 	const auto done = [] { return std::string("done"); };
 	if (verb == "emit")
-		return fabric.emit({first, second}).map(done);
+		return fabric.emit({first, second}).transform(done);
 	if (verb == "put")
-		return fabric.put("cache", first, second, 1h).map(done);
+		return fabric.put("cache", first, second, 1h).transform(done);
 	if (verb == "get")
 		return fabric.get("cache", first);
 	const Status status = fabric.status();

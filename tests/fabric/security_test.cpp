@@ -60,7 +60,7 @@ TEST_CASE("frames show nothing; replayed, cut or altered they are refused and co
 	for (const auto &[from, way, frame] : frames) {
 		for (const std::string &secret :
 		     {std::string("marked"), world[0].settings.shared_keys[0], world[1].settings.name})
-			CHECK(frame.find(secret) == std::string::npos);
+			CHECK(!frame.contains(secret));
 		std::string altered = frame;
 		altered[world.random() % frame.size()] ^= 0x20;
 		for (const std::string &sent :

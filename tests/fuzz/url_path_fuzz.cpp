@@ -46,7 +46,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t *data, std::size_t coun
 	if (*path != once || !path->starts_with('/') ||
 	    std::filesystem::path(*path).lexically_normal().string() != *path ||
 	    path->find_first_of(std::string_view("\\\r\n\0", 4)) != std::string::npos ||
-	    twice.find("/../") != std::string::npos || twice.find("/..;") != std::string::npos)
+	    twice.contains("/../") || twice.contains("/..;"))
 		std::abort();
 	return 0;
 }

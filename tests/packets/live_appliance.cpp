@@ -160,7 +160,7 @@ public:
 		auto follower =
 			EventFollower::start(socket_, [this](const std::string &json) { on_event(json); });
 		if (!follower)
-			return tl::unexpected(follower.error());
+			return std::unexpected(follower.error());
 		events_follower_.emplace(std::move(*follower));
 		return {};
 	}
@@ -195,7 +195,7 @@ public:
 	Result<> apply(const std::string &document) override
 	{
 		const auto applied = ask_neuwerkd(socket_, "PUT", "/api/v1/policy", document);
-		return applied ? Result<>{} : tl::unexpected(applied.error());
+		return applied ? Result<>{} : std::unexpected(applied.error());
 	}
 
 	Observed send(Side side, const std::vector<std::uint8_t> &frame) override
@@ -354,24 +354,24 @@ Result<std::unique_ptr<Appliance>> live_appliance(Form form, const Setting &sett
 	auto place = std::make_unique<Place>("nw-live");
 	auto hosts = Hosts::up(place->prefix(), form);
 	if (!hosts)
-		return tl::unexpected(hosts.error());
+		return std::unexpected(hosts.error());
 	const bool has_address = setting.snat != "auto-unknown";
 	if (!has_address)
 		if (auto forgot = run_shell(forget_addresses(place->prefix(), form)); !forgot)
-			return tl::unexpected(forgot.error());
+			return std::unexpected(forgot.error());
 	if (auto mounted = run_shell("nw_bpffs_up " + place->bpffs()); !mounted)
-		return tl::unexpected(mounted.error());
+		return std::unexpected(mounted.error());
 	std::ofstream(place->file("config.yaml")) << config_text(*place, form, setting);
 	auto daemon = Process::start(place->prefix() + "-appliance",
 				     {NW_BIN_DIR "/neuwerkd", "--config", place->file("config.yaml")},
 				     place->file("log"));
 	if (!daemon)
-		return tl::unexpected(daemon.error());
+		return std::unexpected(daemon.error());
 	auto live = std::make_unique<Live>(std::move(place), std::move(*hosts), std::move(*daemon));
 	if (auto connected = live->connect(); !connected)
-		return tl::unexpected(connected.error());
+		return std::unexpected(connected.error());
 	if (auto warm = live->warm_up(has_address); !warm)
-		return tl::unexpected(warm.error());
+		return std::unexpected(warm.error());
 	return live;
 }
 

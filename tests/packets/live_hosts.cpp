@@ -35,7 +35,7 @@ Result<Fd> open_wire(const std::string &network_namespace)
 	const Fd home(open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC));
 	const Fd there(open(("/run/netns/" + network_namespace).c_str(), O_RDONLY | O_CLOEXEC));
 	if (!there || setns(there.get(), CLONE_NEWNET) != 0)
-		return tl::unexpected(broken(network_namespace));
+		return std::unexpected(broken(network_namespace));
 	Fd wire(socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, htons(ETH_P_ALL)));
 	sockaddr_ll address{};
 	address.sll_family = AF_PACKET;
@@ -45,7 +45,7 @@ Result<Fd> open_wire(const std::string &network_namespace)
 		wire && bind(wire.get(), reinterpret_cast<sockaddr *>(&address), sizeof(address)) == 0;
 	const Error error = broken("raw socket in " + network_namespace);
 	if (setns(home.get(), CLONE_NEWNET) != 0 || !bound)
-		return tl::unexpected(error);
+		return std::unexpected(error);
 	return wire;
 }
 
@@ -57,7 +57,7 @@ Result<> run_shell(const std::string &script)
 	const std::string quoted = "bash -c '" + command + "'";
 	FILE *pipe = popen(quoted.c_str(), "r");
 	if (!pipe)
-		return tl::unexpected(broken("bash"));
+		return std::unexpected(broken("bash"));
 	std::string output;
 	std::array<char, 4096> buffer;
 	while (fgets(buffer.data(), buffer.size(), pipe))
@@ -81,11 +81,11 @@ Result<Hosts> Hosts::up(const std::string &prefix, Form form)
 	Hosts hosts;
 	hosts.prefix_ = prefix;
 	if (!made)
-		return tl::unexpected(made.error());
+		return std::unexpected(made.error());
 	for (const Side side : {Side::inside, Side::outside}) {
 		auto wire = open_wire(prefix + (side == Side::inside ? "-client" : "-internet"));
 		if (!wire)
-			return tl::unexpected(wire.error());
+			return std::unexpected(wire.error());
 		hosts.wire_[static_cast<int>(side)] = std::move(*wire);
 	}
 	return hosts;
@@ -100,7 +100,7 @@ Hosts::~Hosts()
 Result<> Hosts::send(Side side, const std::vector<std::uint8_t> &frame) const
 {
 	if (::send(wire_[static_cast<int>(side)].get(), frame.data(), frame.size(), 0) < 0)
-		return tl::unexpected(broken("sending a frame"));
+		return std::unexpected(broken("sending a frame"));
 	return {};
 }
 
@@ -138,7 +138,7 @@ Result<Process> Process::start(const std::string &network_namespace, const std::
 {
 	const pid_t pid = fork();
 	if (pid < 0)
-		return tl::unexpected(broken("fork"));
+		return std::unexpected(broken("fork"));
 	if (pid == 0) {
 		const int there = open(("/run/netns/" + network_namespace).c_str(), O_RDONLY | O_CLOEXEC);
 		const int out = open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND, 0644);

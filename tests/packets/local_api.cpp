@@ -1,10 +1,13 @@
 // HTTP on neuwerkd's Unix socket over Boost.Beast.
 #include "local_api.h"
 
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations" // Beast 1.81 uses std::aligned_storage.
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/local/stream_protocol.hpp>
 #include <boost/beast/core.hpp>
 #include <boost/beast/http.hpp>
+#pragma GCC diagnostic pop
 
 #include <array>
 #include <future>
@@ -20,7 +23,7 @@ using Socket = asio::local::stream_protocol::socket;
 
 namespace {
 
-tl::unexpected<Error> unreachable(const std::string &socket, const beast::error_code &error)
+std::unexpected<Error> unreachable(const std::string &socket, const beast::error_code &error)
 {
 	return fail(ErrorKind::unavailable, socket + ": " + error.message());
 }

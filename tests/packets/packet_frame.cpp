@@ -84,7 +84,7 @@ Result<Bytes> layer4_of(const PacketText &packet, const Names &names)
 	auto source = value_of(packet.source_port, names);
 	auto destination = value_of(packet.destination_port, names);
 	if (!source || !destination)
-		return tl::unexpected(!source ? source.error() : destination.error());
+		return std::unexpected(!source ? source.error() : destination.error());
 	Bytes bytes(packet.header_bytes());
 	if (!packet.offset_bytes && packet.protocol == NW_PROTOCOL_ICMP) {
 		bytes[0] = packet.icmp_type;
@@ -118,7 +118,7 @@ Result<Bytes> datagram_of(const PacketText &packet, const Names &names)
 	auto layer4 = layer4_of(packet, names);
 	const auto identification = value_of(packet.identification, names);
 	if (!layer4 || !identification)
-		return tl::unexpected(!layer4 ? layer4.error() : identification.error());
+		return std::unexpected(!layer4 ? layer4.error() : identification.error());
 	Bytes ip(NW_IPV4_MIN_BYTES);
 	ip.insert(ip.end(), packet.ip_options.begin(), packet.ip_options.end());
 	ip[0] = static_cast<std::uint8_t>(0x40 | ip.size() / 4);
@@ -198,7 +198,7 @@ std::optional<PacketText> packet_of(std::span<const std::uint8_t> ip)
 	if (packet.offset_bytes)
 		return packet;
 	read_header(layer4, packet);
-	if (layer4.size() == whole_bytes && is_quote(packet, layer4.subspan(8)))
+	if (layer4.size() == whole_bytes && whole_bytes >= 8 && is_quote(packet, layer4.subspan(8)))
 		if (auto quoted = packet_of(layer4.subspan(8))) {
 			packet.quoted.push_back(std::move(*quoted));
 			packet.payload_bytes = 0;

@@ -60,7 +60,7 @@ Result<> read_end(std::string_view text, std::uint32_t &address, std::string &po
 	const auto colon = text.find(':');
 	auto parsed = address_of(text.substr(0, colon));
 	if (!parsed)
-		return tl::unexpected(parsed.error());
+		return std::unexpected(parsed.error());
 	address = *parsed;
 	if (colon != std::string_view::npos)
 		port = text.substr(colon + 1);
@@ -178,7 +178,7 @@ Result<> read_option(const std::string &option, const std::string &value, Packet
 		return fail(ErrorKind::invalid_argument, "not an option: " + option + " " + value);
 	const auto parsed = number(value, known->limit);
 	if (!parsed)
-		return tl::unexpected(parsed.error());
+		return std::unexpected(parsed.error());
 	packet.*known->field = static_cast<std::uint16_t>(*parsed);
 	if (option == "offset" && *parsed % 8)
 		return fail(ErrorKind::invalid_argument,
@@ -198,7 +198,7 @@ Result<> read_options(std::istringstream &words, PacketText &packet)
 			std::getline(words, value);
 			auto quoted = read_packet(value);
 			if (!quoted)
-				return tl::unexpected(quoted.error());
+				return std::unexpected(quoted.error());
 			packet.quoted.push_back(std::move(*quoted));
 		} else {
 			value.clear();

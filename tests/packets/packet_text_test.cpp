@@ -111,6 +111,6 @@ TEST_CASE("an invalid line is refused, and the error names the wrong words")
 		CAPTURE(each.line);
 		const auto packet = read_packet(each.line);
 		REQUIRE(!packet);
-		CHECK_MESSAGE(packet.error().what.find(each.words) != std::string::npos, packet.error().what);
+		CHECK_MESSAGE(packet.error().what.contains(each.words), packet.error().what);
 	}
 }

@@ -60,7 +60,7 @@ Result<dataplane::Settings> settings_of(const Setting &setting)
 	else if (setting.snat != "auto-unknown") {
 		const auto address = parse_ipv4(setting.snat);
 		if (!address)
-			return tl::unexpected(address.error());
+			return std::unexpected(address.error());
 		settings.snat_mode = NW_SNAT_STATIC;
 		settings.external = {*address};
 		settings.own_addresses.push_back(*address);
@@ -87,11 +87,11 @@ public:
 		auto parsed = policy::parse(document, policy::syntax_of(document), model::Action::deny,
 					    policy::Writer::person);
 		if (!parsed)
-			return tl::unexpected(parsed.error());
+			return std::unexpected(parsed.error());
 		auto compiled =
 			policy::compile(*parsed, {.internal = {{ipv4(0x0a000000), 8}}}, {1u << 15, 1u << 15});
 		if (!compiled)
-			return tl::unexpected(compiled.error());
+			return std::unexpected(compiled.error());
 		if (auto published = sim_.publish(*compiled); !published)
 			return published;
 		generations_.insert_or_assign(sim_.generation(), *compiled);
@@ -169,7 +169,7 @@ Result<std::unique_ptr<Appliance>> pure_appliance(Form form, const Setting &sett
 {
 	auto settings = settings_of(setting);
 	if (!settings)
-		return tl::unexpected(settings.error());
+		return std::unexpected(settings.error());
 	dataplane::SimSpec spec;
 	spec.settings = *settings;
 	const bool two_arm = form == Form::two_arm;

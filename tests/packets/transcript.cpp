@@ -74,7 +74,7 @@ private:
 			const std::string side = rest.substr(0, space);
 			auto packet = read_packet(space == std::string::npos ? "" : rest.substr(space + 1));
 			if (!packet)
-				return tl::unexpected(packet.error());
+				return std::unexpected(packet.error());
 			if (side != "inside" && side != "outside")
 				return fail(ErrorKind::invalid_argument,
 					    "neither inside nor outside: " + side);

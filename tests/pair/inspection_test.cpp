@@ -93,8 +93,7 @@ TEST_CASE("no failover within a request delivers a denied Host")
 			fail_over(before.connect().client_says(allowed + denied.substr(0, cut)), standby);
 		if (cut == 0) // The empty segment answers the keep-alive probe.
 			CHECK(peers.client_says(allowed).server_says("").at_server() == allowed + allowed);
-		CHECK(peers.client_says(denied.substr(cut)).server_says("").at_server().find(denied) ==
-		      std::string::npos);
+		CHECK(!peers.client_says(denied.substr(cut)).server_says("").at_server().contains(denied));
 		CHECK(peers.are_reset());
 	}
 }

@@ -141,7 +141,7 @@ model::Policy without(model::Policy policy, const std::string &path)
 		erase(policy.inbound, first);
 	else if (path.ends_with(".default_action"))
 		policy.source_groups[first].default_action.reset();
-	else if (path.find(".rules") != std::string::npos)
+	else if (path.contains(".rules"))
 		erase(policy.source_groups[first].rules, last);
 	else
 		erase(policy.source_groups, first);

@@ -95,11 +95,14 @@ struct Proposer : sets::TestTables {
 	[[nodiscard]] Result<Evaluator> load(const std::string &document) const
 	{
 		const policy::SetBindings bindings = feeds.enforced()->bindings();
-		return policy::parse(document, policy::Syntax::yaml).map([&](const model::Policy &read) {
-			return Evaluator{
-				read, policy::compile(read, {{{ipv4(0x0a000000), 8}}}, {}, bindings).value(),
-				bindings};
-		});
+		return policy::parse(document, policy::Syntax::yaml)
+			.transform([&](const model::Policy &read) {
+				return Evaluator{
+					read,
+					policy::compile(read, {{{ipv4(0x0a000000), 8}}}, {}, bindings)
+						.value(),
+					bindings};
+			});
 	}
 
 	void check_others(const Evaluator &before, const Evaluator &after, const NewRule &rule,
@@ -107,7 +110,7 @@ struct Proposer : sets::TestTables {
 	{
 		const Connection &opened = rule.connections.front();
 		const bool announces_names = std::ranges::any_of(proposal.notes, [](const std::string &note) {
-			return note.find("stop resolving") != std::string::npos;
+			return note.contains("stop resolving");
 		});
 		for (const Connection &probe : probes) {
 			if (passes(before, probe) == passes(after, probe))

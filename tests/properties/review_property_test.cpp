@@ -315,7 +315,7 @@ TEST_CASE("the review covers every connection whose verdict changes, and no othe
 		for (const Change &change : changes.items) {
 			const Probe example{change.example, change.example_name, change.traffic.direction};
 			REQUIRE_MESSAGE(example.effect(from, to) == change.traffic.effect, change.sentence);
-			feed_count += change.sentence.find("feed ") != std::string::npos;
+			feed_count += change.sentence.contains("feed ");
 		}
 		cut_count += !changes.is_complete;
 		for (std::size_t count = 0; count < probe_count && changes.is_complete; count++)

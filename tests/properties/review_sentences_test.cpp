@@ -155,7 +155,7 @@ TEST_CASE("a review that has not seen everything says so")
 {
 	const std::string large = said(review_of(office(web), office(text(block_feed, web), feed_set),
 						 advert_names(compared_feed_limit_count + 1)));
-	CHECK(large.find("at least 50000 entries of feed adverts") != std::string::npos);
+	CHECK(large.contains("at least 50000 entries of feed adverts"));
 	CHECK(large.ends_with("incomplete"));
 	CHECK_FALSE(review_of(office(""),
 			      office("{id: r, action: allow, match: {dns_hostname: '^[a-f]{9}[0-9]+x$'}}"))

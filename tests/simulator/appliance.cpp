@@ -83,7 +83,7 @@ Result<std::unique_ptr<Machine>> Appliance::open(powerloss::PowerDisk &disk)
 {
 	process_ = std::make_unique<Process>(*this);
 	if (auto started = process_->control.start(daemon::two_arm(), daemon::two_ports()); !started)
-		return tl::unexpected(started.error());
+		return std::unexpected(started.error());
 	if (const auto copy = process_->copy.load(); copy && *copy)
 		process_->copied_revision = ledger_.first_revision_of(mark_of(**copy));
 	auto machine = StoreMachine::open(
@@ -91,13 +91,13 @@ Result<std::unique_ptr<Machine>> Appliance::open(powerloss::PowerDisk &disk)
 		       .propose = [this](std::string command,
 					 const auto &done) { propose(std::move(command), done); }});
 	if (!machine)
-		return tl::unexpected(machine.error());
+		return std::unexpected(machine.error());
 	process_->machine = machine->get();
 	state::Store &store = (*machine)->store();
 	process_->everything = store.watch("", [this](const auto &changes) { hear(changes); });
 	const auto records = store.list("");
 	if (!records)
-		return tl::unexpected(records.error());
+		return std::unexpected(records.error());
 	for (const state::Record &record : *records) {
 		process_->heard[record.key] = record.value;
 		ledger_.on_record(self_, record.key, record.value);
@@ -191,7 +191,7 @@ bool Appliance::carry_write(Node &node)
 		if (!process_)
 			return false; // it died of it
 		if (!accepted)
-			written.outcome = tl::unexpected(accepted.error());
+			written.outcome = std::unexpected(accepted.error());
 	}
 	if (!written.outcome && cluster_.now_ms > written.deadline_ms)
 		written.outcome = fail(ErrorKind::unavailable, "no answer in time: it may still be written");

@@ -94,7 +94,7 @@ Node::~Node()
 void Node::begin_with(const Configuration &configuration)
 {
 	auto machine = software_->open(disk);
-	const auto begun = machine ? (*machine)->bootstrap(configuration) : tl::unexpected(machine.error());
+	const auto begun = machine ? (*machine)->bootstrap(configuration) : std::unexpected(machine.error());
 	if (!begun)
 		witness_.accuse(text("node ", id(), " cannot begin: ", begun.error().what));
 	software_->on_end(false);
@@ -138,7 +138,7 @@ Result<> Node::open()
 {
 	auto machine = software_->open(disk);
 	if (!machine)
-		return tl::unexpected(machine.error());
+		return std::unexpected(machine.error());
 	machine_ = std::move(*machine);
 	watched_ = std::make_unique<WatchedMachine>(*machine_, witness_, body());
 	consensus::DriverOptions options;
@@ -152,7 +152,7 @@ Result<> Node::open()
 	options.election_ticks = options_.election_ticks;
 	auto driver = Driver::open(options, *watched_, *this);
 	if (!driver)
-		return tl::unexpected(driver.error());
+		return std::unexpected(driver.error());
 	driver_ = std::move(*driver);
 	return {};
 }

@@ -39,14 +39,14 @@ Result<consensus::Image> applied_in(storage::Database &image)
 {
 	auto applied = image.prepare("SELECT idx, term, configuration FROM applied");
 	if (!applied)
-		return tl::unexpected(applied.error());
+		return std::unexpected(applied.error());
 	const auto row = applied->step();
 	if (!row || !*row)
 		return row ? fail(ErrorKind::corrupt, "image: the applied index is missing")
-			   : tl::unexpected(row.error());
+			   : std::unexpected(row.error());
 	auto configuration = consensus::decode_configuration(applied->bytes(2));
 	if (!configuration)
-		return tl::unexpected(configuration.error());
+		return std::unexpected(configuration.error());
 	return consensus::Image{.path = image.path(),
 				.index = column(*applied, 0),
 				.term = column(*applied, 1),
@@ -65,12 +65,12 @@ Result<std::unique_ptr<RegisterMachine>> RegisterMachine::open(powerloss::PowerD
 				    .auto_checkpoint_pages = 0};
 	auto database = storage::Database::open_settled(file);
 	if (!database)
-		return tl::unexpected(database.error());
+		return std::unexpected(database.error());
 	std::unique_ptr<RegisterMachine> machine(new RegisterMachine(disk));
 	machine->database_ = std::move(*database);
 	const auto version = machine->database_.pragma("user_version");
 	if (!version)
-		return tl::unexpected(version.error());
+		return std::unexpected(version.error());
 	Result<> done;
 	if (*version == 0)
 		done = machine->transact([&machine] { return machine->database_.execute(schema); });
@@ -79,7 +79,7 @@ Result<std::unique_ptr<RegisterMachine>> RegisterMachine::open(powerloss::PowerD
 	if (done)
 		done = machine->load();
 	if (!done)
-		return tl::unexpected(done.error());
+		return std::unexpected(done.error());
 	return machine;
 }
 
@@ -100,17 +100,17 @@ Result<> RegisterMachine::load()
 {
 	auto query = database_.prepare("SELECT idx, term, configuration, driven, durable_count FROM applied");
 	if (!query)
-		return tl::unexpected(query.error());
+		return std::unexpected(query.error());
 	const auto row = query->step();
 	if (!row)
-		return tl::unexpected(row.error());
+		return std::unexpected(row.error());
 	if (!*row)
 		return fail(ErrorKind::corrupt, "state.db: the row of the applied index is missing");
 	applied_ = column(*query, 0);
 	term_ = column(*query, 1);
 	auto configuration = consensus::decode_configuration(query->bytes(2));
 	if (!configuration)
-		return tl::unexpected(configuration.error());
+		return std::unexpected(configuration.error());
 	configuration_ = std::move(*configuration);
 	driven_ = query->integer(3) != 0;
 	durable_count_ = query->integer(4);
@@ -137,13 +137,13 @@ Result<std::vector<Result<Index>>> RegisterMachine::apply(std::span<const consen
 		for (const consensus::Entry &entry : entries) {
 			auto outcome = apply_entry(entry);
 			if (!outcome)
-				return tl::unexpected(outcome.error());
+				return std::unexpected(outcome.error());
 			outcomes.push_back(std::move(*outcome));
 		}
 		return write_applied();
 	});
 	if (!done)
-		return tl::unexpected(done.error());
+		return std::unexpected(done.error());
 	return outcomes;
 }
 
@@ -161,14 +161,14 @@ Result<Result<Index>> RegisterMachine::apply_entry(const consensus::Entry &entry
 		return Result<Index>(entry.index);
 	const auto request = decode(entry.command);
 	if (!request)
-		return tl::unexpected(request.error());
+		return std::unexpected(request.error());
 	const auto refusal = [&request] {
 		return fail(ErrorKind::conflict, text("swap: ", request->key, ": it holds another value"));
 	};
 	recall_.bind(1, request->id);
 	const auto known = recall_.step();
 	if (!known)
-		return tl::unexpected(known.error());
+		return std::unexpected(known.error());
 	if (*known) {
 		const Index index = column(recall_, 0);
 		const bool refused = recall_.integer(1) != 0;
@@ -177,13 +177,13 @@ Result<Result<Index>> RegisterMachine::apply_entry(const consensus::Entry &entry
 	}
 	const auto performed = perform(*request);
 	if (!performed)
-		return tl::unexpected(performed.error());
+		return std::unexpected(performed.error());
 	auto remembered = remember_.bind(1, request->id)
 				  .bind(2, as_sql(entry.index))
 				  .bind(3, std::int64_t{!*performed})
 				  .run();
 	if (!remembered)
-		return tl::unexpected(remembered.error());
+		return std::unexpected(remembered.error());
 	return *performed ? Result<Index>(entry.index) : Result<Index>(refusal());
 }
 
@@ -192,7 +192,7 @@ Result<Result<>> RegisterMachine::perform(const Request &request)
 	if (request.kind == Kind::compare_and_swap) {
 		const auto value = get(request.key);
 		if (!value)
-			return tl::unexpected(value.error());
+			return std::unexpected(value.error());
 		if (*value != request.expected)
 			return Result<>(fail(ErrorKind::conflict, "another value"));
 	}
@@ -200,7 +200,7 @@ Result<Result<>> RegisterMachine::perform(const Request &request)
 			    ? erase_.bind(1, request.key).run()
 			    : put_.bind(1, request.key).bind(2, as_sql(request.value)).run();
 	if (!done)
-		return tl::unexpected(done.error());
+		return std::unexpected(done.error());
 	return Result<>();
 }
 
@@ -245,7 +245,7 @@ Result<> RegisterMachine::bootstrap(const consensus::Configuration &configuratio
 Result<consensus::Image> RegisterMachine::make_image(const std::string &path)
 {
 	if (auto copied = database_.backup_to(path); !copied)
-		return tl::unexpected(copied.error());
+		return std::unexpected(copied.error());
 	const auto bytes = disk_.read_file(path);
 	if (!bytes)
 		return fail(ErrorKind::internal, text("make image: ", path, ": it is not there"));
@@ -261,7 +261,7 @@ Result<consensus::Image> RegisterMachine::examine(const std::string &image_path)
 {
 	auto image = storage::Database::open({.path = image_path, .vfs = disk_.vfs(), .read_only = true});
 	if (!image)
-		return tl::unexpected(image.error());
+		return std::unexpected(image.error());
 	return applied_in(*image);
 }
 
@@ -269,7 +269,7 @@ Result<> RegisterMachine::install(const std::string &image_path)
 {
 	auto image = storage::Database::open({.path = image_path, .vfs = disk_.vfs(), .read_only = true});
 	if (!image)
-		return tl::unexpected(image.error());
+		return std::unexpected(image.error());
 	auto done = database_.set_durability(storage::Durability::every_commit);
 	const std::int64_t durable_count = durable_count_ + 1;
 	if (done)
@@ -294,11 +294,11 @@ Result<> RegisterMachine::copy_from(storage::Database &image)
 						 {"SELECT id, idx, refused FROM request", remember_, 3}}) {
 		auto rows = image.prepare(sql);
 		if (!rows)
-			return tl::unexpected(rows.error());
+			return std::unexpected(rows.error());
 		for (;;) {
 			const auto row = rows->step();
 			if (!row)
-				return tl::unexpected(row.error());
+				return std::unexpected(row.error());
 			if (!*row)
 				break;
 			into.bind(1, rows->bytes(0));
@@ -310,7 +310,7 @@ Result<> RegisterMachine::copy_from(storage::Database &image)
 	}
 	auto applied = applied_in(image);
 	if (!applied)
-		return tl::unexpected(applied.error());
+		return std::unexpected(applied.error());
 	applied_ = applied->index;
 	term_ = applied->term;
 	configuration_ = std::move(applied->configuration);
@@ -327,7 +327,7 @@ Result<Value> RegisterMachine::get(std::string_view key)
 	get_.bind(1, key);
 	const auto row = get_.step();
 	if (!row)
-		return tl::unexpected(row.error());
+		return std::unexpected(row.error());
 	const Value value = *row ? column(get_, 0) : absent;
 	get_.reset();
 	return value;
@@ -338,7 +338,7 @@ Result<std::optional<Index>> RegisterMachine::find_request(std::string_view id)
 	recall_.bind(1, id);
 	const auto row = recall_.step();
 	if (!row)
-		return tl::unexpected(row.error());
+		return std::unexpected(row.error());
 	if (!*row)
 		return std::nullopt;
 	const Index index = column(recall_, 0);
@@ -352,11 +352,11 @@ Result<std::string> RegisterMachine::contents()
 	auto query = database_.prepare("SELECT key, value, -1 FROM register UNION ALL "
 				       "SELECT id, idx, refused FROM request ORDER BY 3, 1");
 	if (!query)
-		return tl::unexpected(query.error());
+		return std::unexpected(query.error());
 	for (;;) {
 		const auto row = query->step();
 		if (!row)
-			return tl::unexpected(row.error());
+			return std::unexpected(row.error());
 		if (!*row)
 			return out;
 		out += text(query->bytes(0), ' ', query->integer(1), ' ', query->integer(2), '\n');

@@ -117,7 +117,7 @@ public:
 	void stop() override {}
 
 private:
-	static tl::unexpected<Error> nobody()
+	static std::unexpected<Error> nobody()
 	{
 		return fail(ErrorKind::unavailable, "the simulated node is asked directly");
 	}
@@ -140,7 +140,7 @@ Result<std::unique_ptr<StoreMachine>> StoreMachine::open(powerloss::PowerDisk &d
 	};
 	auto store = state::Store::open(options);
 	if (!store)
-		return tl::unexpected(store.error());
+		return std::unexpected(store.error());
 	machine->store_ = std::move(*store);
 	return machine;
 }
@@ -155,7 +155,7 @@ Result<std::string> StoreMachine::write_of(const Request &request, std::int64_t 
 {
 	const auto found = request.kind == Kind::compare_and_swap ? get(request.key) : request.expected;
 	if (!found)
-		return tl::unexpected(found.error());
+		return std::unexpected(found.error());
 	const bool is_refused = *found != request.expected;
 	auto operations = is_refused ? std::vector<state::Operation>() : operations_of(request);
 	operations.push_back(state::require(receipt_key(request.id), 0));
@@ -172,7 +172,7 @@ StoreMachine::apply_together(std::vector<consensus::Entry> entries)
 		if (const auto command = client_command(entries[i])) {
 			auto write = write_of(command->request, command->time_ms);
 			if (!write)
-				return tl::unexpected(write.error());
+				return std::unexpected(write.error());
 			entries[i].command = writes[i] = std::move(*write);
 			ids[i] = command->request.id;
 		}
@@ -182,7 +182,7 @@ StoreMachine::apply_together(std::vector<consensus::Entry> entries)
 			continue;
 		const auto receipt = store_->get(receipt_key(ids[i]));
 		if (!receipt)
-			return tl::unexpected(receipt.error());
+			return std::unexpected(receipt.error());
 		if (*receipt && (*receipt)->value == refused)
 			(*outcomes)[i] = fail(ErrorKind::conflict, "the register holds something else");
 		else if (*receipt)
@@ -209,7 +209,7 @@ Result<Value> StoreMachine::get(std::string_view key)
 {
 	const auto record = store_->get(register_key(key));
 	if (!record)
-		return tl::unexpected(record.error());
+		return std::unexpected(record.error());
 	return *record ? std::strtoull((*record)->value.c_str(), nullptr, 10) : absent;
 }
 
@@ -217,7 +217,7 @@ Result<std::optional<consensus::Index>> StoreMachine::find_request(std::string_v
 {
 	const auto receipt = store_->get(receipt_key(id));
 	if (!receipt)
-		return tl::unexpected(receipt.error());
+		return std::unexpected(receipt.error());
 	return *receipt ? std::optional((*receipt)->changed_index) : std::nullopt;
 }
 
@@ -225,7 +225,7 @@ Result<std::string> StoreMachine::contents()
 {
 	const auto records = store_->list("");
 	if (!records)
-		return tl::unexpected(records.error());
+		return std::unexpected(records.error());
 	std::string out = text("digest ", store_->digest(), '\n');
 	for (const state::Record &record : *records)
 		out += text(record.key, " = ", record.value, ", revision ", record.revision, " by entry ",

@@ -25,7 +25,7 @@ Error broken(const std::string &what)
 Result<PrivateCorridor> PrivateCorridor::make(const dataplane::Sizes &sizes, bool forwards_ipv6)
 {
 	if (unshare(CLONE_NEWNET) != 0)
-		return tl::unexpected(broken("a network namespace"));
+		return std::unexpected(broken("a network namespace"));
 	const char *const links =
 		"sysctl -qw net.ipv6.conf.default.disable_ipv6=1 && ip link set lo up && ip link add inside "
 		"address 02:00:00:00:01:01 type veth peer name "
@@ -33,7 +33,7 @@ Result<PrivateCorridor> PrivateCorridor::make(const dataplane::Sizes &sizes, boo
 		"for i in inside client outside server; do ip link set $i up && ethtool -K $i rxvlan off "
 		">/dev/null 2>&1; done; true";
 	if (std::system(links) != 0)
-		return tl::unexpected(broken("veth pairs"));
+		return std::unexpected(broken("veth pairs"));
 	PrivateCorridor made;
 	const char *scratch =
 		std::getenv("NW_TEST_DIRECTORY"); // scripts/test cleans it after an interrupted run
@@ -41,10 +41,10 @@ Result<PrivateCorridor> PrivateCorridor::make(const dataplane::Sizes &sizes, boo
 	std::error_code ignored;
 	std::filesystem::create_directories(std::filesystem::path(name).parent_path(), ignored);
 	if (!mkdtemp(name.data()))
-		return tl::unexpected(broken("a directory"));
+		return std::unexpected(broken("a directory"));
 	made.directory_ = name;
 	if (mount("bpf", name.c_str(), "bpf", 0, nullptr) != 0)
-		return tl::unexpected(broken("a bpf file system"));
+		return std::unexpected(broken("a bpf file system"));
 	auto corridor =
 		dataplane::Corridor::open({.bpffs = made.directory_ + "/nw",
 					   .ports = {{.interface = "inside", .side = NW_SIDE_INSIDE},
@@ -52,14 +52,14 @@ Result<PrivateCorridor> PrivateCorridor::make(const dataplane::Sizes &sizes, boo
 					   .sizes = sizes,
 					   .forwards_ipv6 = forwards_ipv6});
 	if (!corridor)
-		return tl::unexpected(corridor.error());
+		return std::unexpected(corridor.error());
 	made.corridor_.push_back(std::move(*corridor));
 	dataplane::Settings settings;
 	settings.own_addresses = {own_address};
 	settings.external = {own_address};
 	settings.timeouts = {7440, 30, 240, 60, 300, 10, 60, 0};
 	if (auto configured = made.corridor().configure(settings); !configured)
-		return tl::unexpected(configured.error());
+		return std::unexpected(configured.error());
 	return made;
 }
 
@@ -89,7 +89,7 @@ Result<Fd> PrivateCorridor::enforcing_program(const std::string &interface) cons
 	bpf_link_info info{};
 	__u32 bytes = sizeof(info);
 	if (!link || bpf_obj_get_info_by_fd(link.get(), &info, &bytes) != 0)
-		return tl::unexpected(broken("the link of " + interface));
+		return std::unexpected(broken("the link of " + interface));
 	return Fd(bpf_prog_get_fd_by_id(info.prog_id));
 }
 

@@ -27,7 +27,7 @@ std::string header_text(std::string_view words)
 	       (words.size() > warning_header_limit_bytes ? "..." : "");
 }
 
-tl::unexpected<Error> refuse(std::string what)
+std::unexpected<Error> refuse(std::string what)
 {
 	return fail(ErrorKind::invalid_argument, std::move(what));
 }
@@ -66,7 +66,7 @@ Result<PolicyWrite> write_of(const Call &call)
 			  .request = request_name(call)};
 	auto expected = expected_revision(call.request);
 	if (!expected)
-		return tl::unexpected(expected.error());
+		return std::unexpected(expected.error());
 	write.expected_revision = *expected;
 	if (const auto confirm = call.query_value("confirm")) {
 		const auto seconds = parse_number(*confirm, any_revision);
@@ -110,7 +110,7 @@ Result<> check_sent(const Request &request)
 	const bool is_person = syntax == policy::Syntax::yaml || is_by_hand(request);
 	const auto read = policy::parse(request.body, syntax, model::Action::deny,
 					is_person ? policy::Writer::person : policy::Writer::client);
-	return read ? Result<>{} : tl::unexpected(read.error());
+	return read ? Result<>{} : std::unexpected(read.error());
 }
 
 Result<std::string> sent_document(Services &services, const Request &request)
@@ -129,7 +129,7 @@ Result<> check_integrations(const state::Store &store, std::string_view document
 				    : policy::parse(document, policy::Syntax::json, model::Action::deny,
 						    policy::Writer::client);
 	if (!policy && if_invalid == IfInvalid::refuse_large && document.size() > read_twice_limit_bytes)
-		return tl::unexpected(policy.error());
+		return std::unexpected(policy.error());
 	if (!policy)
 		return {};
 	for (const model::SourceGroup &group : policy->source_groups)
@@ -139,7 +139,7 @@ Result<> check_integrations(const state::Store &store, std::string_view document
 				return fail(ErrorKind::invalid_argument,
 					    text("unknown kubernetes integration: ", source.integration));
 			if (!found)
-				return tl::unexpected(found.error());
+				return std::unexpected(found.error());
 		}
 	for (const model::NamedSet &set : policy->sets)
 		for (const std::string &feed : set.feeds)

@@ -36,7 +36,7 @@ public:
 		written_text = write.document;
 		written->document = written_text;
 		if (refusal)
-			return tl::unexpected(*refusal);
+			return std::unexpected(*refusal);
 		outcome.record = record;
 		outcome.record.name = write.name;
 		outcome.record.mode = write.mode;
@@ -75,14 +75,14 @@ public:
 	{
 		confirmed_by = author;
 		request = its_request;
-		return refusal ? tl::unexpected(*refusal) : Result<>{};
+		return refusal ? std::unexpected(*refusal) : Result<>{};
 	}
 	Result<> reset_policy(const std::string &id, const std::string &,
 			      const std::string &its_request) override
 	{
 		reset_id = id;
 		request = its_request;
-		return refusal ? tl::unexpected(*refusal) : Result<>{};
+		return refusal ? std::unexpected(*refusal) : Result<>{};
 	}
 	std::string policy_status() override
 	{

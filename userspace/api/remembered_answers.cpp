@@ -137,7 +137,7 @@ Result<Answers::Known> Answers::look_up(const Name &name) const
 {
 	const auto record = services_.store.get(name.record);
 	if (!record)
-		return tl::unexpected(record.error());
+		return std::unexpected(record.error());
 	return *record ? known_of(name, **record) : Known{};
 }
 
@@ -163,7 +163,7 @@ Result<std::optional<Response>> Answers::attempt(const Change &change, const Cal
 {
 	auto before = look_up(name);
 	if (!before)
-		return tl::unexpected(before.error());
+		return std::unexpected(before.error());
 	if (before->answer)
 		return std::move(before->answer);
 	state::Transaction transaction(services_.store, call.subject.sub);

@@ -113,7 +113,7 @@ Result<identity::MintRequest> read_request(const Request &request, std::int64_t 
 	for (const Error *error : {sub ? nullptr : &sub.error(), ttl ? nullptr : &ttl.error(),
 				   kid ? nullptr : &kid.error(), roles ? nullptr : &roles.error()})
 		if (error)
-			return tl::unexpected(*error);
+			return std::unexpected(*error);
 	identity::MintRequest read{std::move(*sub), std::nullopt, std::move(*kid),
 				   roles->value_or(std::vector<std::string>{})};
 	NW_TRY(check_roles(read.roles));

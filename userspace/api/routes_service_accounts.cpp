@@ -142,7 +142,7 @@ Result<Account> update(Identity &identity, const Call &call, state::Session &ses
 	if (fields)
 		return identity.update_account(id, *fields, session);
 	NW_TRY(identity.account(id)); // a missing account is reported first
-	return tl::unexpected(fields.error());
+	return std::unexpected(fields.error());
 }
 
 Result<Account> update_by_name(Identity &identity, const Call &call, state::Session &session)

@@ -34,7 +34,7 @@ Result<std::string> SystemFiles::read(const std::string &path)
 {
 	const Fd file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
 	if (!file)
-		return tl::unexpected(system_error("open", path, errno));
+		return std::unexpected(system_error("open", path, errno));
 	return read_to_end(file.get(), path);
 }
 
@@ -42,31 +42,31 @@ Result<> SystemFiles::write_synced(const std::string &path, std::string_view con
 {
 	const Fd file(open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
 	if (!file)
-		return tl::unexpected(system_error("create", path, errno));
+		return std::unexpected(system_error("create", path, errno));
 	while (!content.empty()) {
 		const ssize_t count = write(file.get(), content.data(), content.size());
 		if (count < 0 && errno == EINTR)
 			continue;
 		if (count < 0)
-			return tl::unexpected(system_error("write", path, errno));
+			return std::unexpected(system_error("write", path, errno));
 		content.remove_prefix(static_cast<std::size_t>(count));
 	}
 	if (fsync(file.get()) != 0)
-		return tl::unexpected(system_error("fsync", path, errno));
+		return std::unexpected(system_error("fsync", path, errno));
 	return {};
 }
 
 Result<> SystemFiles::rename(const std::string &from, const std::string &to)
 {
 	if (::rename(from.c_str(), to.c_str()) != 0)
-		return tl::unexpected(system_error("rename", text(from, " to ", to), errno));
+		return std::unexpected(system_error("rename", text(from, " to ", to), errno));
 	return {};
 }
 
 Result<> SystemFiles::remove(const std::string &path)
 {
 	if (unlink(path.c_str()) != 0 && errno != ENOENT)
-		return tl::unexpected(system_error("remove", path, errno));
+		return std::unexpected(system_error("remove", path, errno));
 	return {};
 }
 
@@ -74,10 +74,10 @@ Result<> SystemFiles::sync_directory(const std::string &path)
 {
 	const Fd directory(open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
 	if (!directory)
-		return tl::unexpected(system_error("open", path, errno));
+		return std::unexpected(system_error("open", path, errno));
 	// EINVAL: a filesystem that orders names by itself, as some over the network do.
 	if (fsync(directory.get()) != 0 && errno != EINVAL)
-		return tl::unexpected(system_error("fsync", path, errno));
+		return std::unexpected(system_error("fsync", path, errno));
 	return {};
 }
 
@@ -86,7 +86,7 @@ Result<> make_directories(const std::string &path)
 	for (std::size_t end = path.find('/', 1);; end = path.find('/', end + 1)) {
 		const std::string part = path.substr(0, end);
 		if (mkdir(part.c_str(), 0755) != 0 && errno != EEXIST)
-			return tl::unexpected(system_error("create directory", part, errno));
+			return std::unexpected(system_error("create directory", part, errno));
 		if (end == std::string::npos)
 			return {};
 	}
@@ -103,7 +103,7 @@ std::string directory_of(const std::string &path)
 Result<> set_mode(const std::string &path, mode_t mode)
 {
 	if (chmod(path.c_str(), mode) != 0)
-		return tl::unexpected(system_error("chmod", path, errno));
+		return std::unexpected(system_error("chmod", path, errno));
 	return {};
 }
 
@@ -116,11 +116,11 @@ Result<> set_mode_synced(const std::string &path, mode_t mode)
 {
 	const Fd file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
 	if (!file)
-		return tl::unexpected(system_error("open", path, errno));
+		return std::unexpected(system_error("open", path, errno));
 	if (fchmod(file.get(), mode) != 0)
-		return tl::unexpected(system_error("chmod", path, errno));
+		return std::unexpected(system_error("chmod", path, errno));
 	if (fsync(file.get()) != 0)
-		return tl::unexpected(system_error("fsync", path, errno));
+		return std::unexpected(system_error("fsync", path, errno));
 	return {};
 }
 

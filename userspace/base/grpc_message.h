@@ -25,9 +25,9 @@ struct GrpcFailure {
 	};
 	const std::string_view rest = skip_part(skip_part(message.substr(start)));
 	GrpcFailure failure{rest, skip_part(rest)};
-	if (rest.find("andshake") != rest.npos) // gRPC writes the first letter in either case.
+	if (rest.contains("andshake")) // gRPC writes the first letter in either case.
 		failure.cause = ErrorCause::untrusted_certificate;
-	else if (rest.find("Socket closed") != rest.npos)
+	else if (rest.contains("Socket closed"))
 		failure.cause = ErrorCause::closed_by_peer;
 	return failure;
 }

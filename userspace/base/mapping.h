@@ -39,10 +39,10 @@ public:
 		const Fd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
 		struct stat found {};
 		if (!file || fstat(file.get(), &found) != 0)
-			return tl::unexpected(system_error("open", path, errno));
+			return std::unexpected(system_error("open", path, errno));
 		Mapping mapping(file.get(), static_cast<std::size_t>(found.st_size));
 		if (!mapping.is_valid())
-			return tl::unexpected(system_error("map", path, errno));
+			return std::unexpected(system_error("map", path, errno));
 		return mapping;
 	}
 

@@ -33,7 +33,7 @@ Result<std::string> read_to_end(int fd, std::string_view name, std::size_t limit
 		if (count < 0 && errno == EINTR)
 			continue;
 		if (count < 0)
-			return tl::unexpected(system_error("read", name, errno));
+			return std::unexpected(system_error("read", name, errno));
 		if (content.size() + static_cast<std::size_t>(count) > limit_bytes)
 			return too_large();
 		content.append(chunk.data(), static_cast<std::size_t>(count));

@@ -178,7 +178,7 @@ Result<std::string_view> utf8_of(std::string_view bytes, std::string &converted)
 	if (const std::size_t offset = first_non_text(text); offset != std::string_view::npos)
 		return fail(ErrorKind::invalid_argument, fault_of(text, offset));
 	// The parsers do not recognise a lone carriage return (classic Mac OS) as a line break.
-	if (text.find('\r') == std::string_view::npos || text.find('\n') != std::string_view::npos)
+	if (!text.contains('\r') || text.contains('\n'))
 		return text;
 	std::string lines(text);
 	std::ranges::replace(lines, '\r', '\n');

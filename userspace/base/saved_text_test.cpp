@@ -65,7 +65,7 @@ TEST_CASE("an invalid byte is reported with its position")
 					 "save it as UTF-8");
 	CHECK(read("ab\x01") == "line 1, column 3: byte 0x01 is not text: is this the right file?");
 	for (const char *bad : {"\xc0\xaf", "\xed\xa0\x80", "\xf4\x90\x80\x80", "\xe2\x82"})
-		CHECK(read(bad).find("is not UTF-8") != std::string::npos);
+		CHECK(read(bad).contains("is not UTF-8"));
 }
 
 TEST_CASE("an unpaired surrogate becomes the replacement character without a memory error")

@@ -61,7 +61,7 @@ std::string yaml_fault(std::string_view document, std::size_t line, std::size_t 
 	for (const std::size_t at : {start, previous}) {
 		const std::string_view indent =
 			document.substr(at, document.find_first_not_of(" \t", at) - at);
-		if (indent.find('\t') != std::string_view::npos)
+		if (indent.contains('\t'))
 			return text(place, "a tab indents ", quoted(line_at(document, at)),
 				    ": YAML allows only spaces");
 	}

@@ -27,7 +27,7 @@ int take_digits(std::string_view &text, std::size_t count)
 
 bool take_one_of(std::string_view &text, std::string_view choices)
 {
-	if (text.empty() || choices.find(text.front()) == std::string_view::npos)
+	if (text.empty() || !choices.contains(text.front()))
 		return false;
 	text.remove_prefix(1);
 	return true;

@@ -403,10 +403,10 @@ dataplane: {encap_mode: none, dns_allowlist_idle_secs: 600, dns_allowlist_gc_int
 	CHECK(config.warnings.size() == 2);
 	CHECK(parse_config(one_arm + "dataplane: {encap_mode: vxlan}", {}, {})
 		      .error()
-		      .what.find("no overlay") != std::string::npos);
+		      .what.contains("no overlay"));
 	CHECK(parse_config(one_arm + "dpdk: {static_ip: 10.0.0.1}", {}, {})
 		      .error()
-		      .what.find("host's network") != std::string::npos);
+		      .what.contains("host's network"));
 }
 
 TEST_CASE("the packaged sample is valid")

@@ -42,9 +42,9 @@ struct Failure {
 	Error error;
 };
 
-tl::unexpected<Failure> failed(StartStep step, const Error &error)
+std::unexpected<Failure> failed(StartStep step, const Error &error)
 {
-	return tl::unexpected(Failure{step, error});
+	return std::unexpected(Failure{step, error});
 }
 
 // The exit code; the last line of the log says why.
@@ -59,7 +59,7 @@ struct Opening {
 	Config config;
 	Fd lock;
 };
-tl::expected<Opening, Failure> open_parts(const std::string &config_path, const ClusterFlags &flags)
+std::expected<Opening, Failure> open_parts(const std::string &config_path, const ClusterFlags &flags)
 {
 	log::open("neuwerkd", log::Level::info);
 	tune_grpc();
@@ -139,11 +139,11 @@ Result<bool> give_host_back(const Config &config)
 	HostBefore before(files, config.paths.state, has_served(config));
 	const auto facts = facts_of(config.dataplane);
 	if (!facts)
-		return tl::unexpected(facts.error());
+		return std::unexpected(facts.error());
 	if (const auto removed = remove_snat_address(config.dataplane, *facts, before); !removed)
-		return tl::unexpected(removed.error());
+		return std::unexpected(removed.error());
 	if (const auto removed = set_loopback_addresses({}, *facts, before); !removed)
-		return tl::unexpected(removed.error());
+		return std::unexpected(removed.error());
 	LockoutGuard(files, config.paths.state, true).forget();
 	restore_nic_settings(before);
 	const auto restored = before.restore();
@@ -174,8 +174,8 @@ Result<> live(const std::string &config_path, const Config &config, std::unique_
 }
 
 // Nothing of the host is touched.
-tl::expected<void, Failure> live_without_ports(const std::string &config_path, const Config &config,
-					       StandingPoller &poller, Notify &notify)
+std::expected<void, Failure> live_without_ports(const std::string &config_path, const Config &config,
+						StandingPoller &poller, Notify &notify)
 {
 	std::error_code unused;
 	if (std::filesystem::exists(config.paths.bpffs + "/config", unused))
@@ -186,7 +186,7 @@ tl::expected<void, Failure> live_without_ports(const std::string &config_path, c
 			      " would keep enforcing an old policy: list the ports, or run `neuwerkd "
 			      "uninstall`")});
 	const auto lived = live(config_path, config, std::make_unique<IdleEnforcer>(), poller, notify);
-	return lived ? tl::expected<void, Failure>() : failed(StartStep::records, lived.error());
+	return lived ? std::expected<void, Failure>() : failed(StartStep::records, lived.error());
 }
 
 // Whether the host is surely no appliance: not by this configuration, and not by an earlier one.
@@ -197,8 +197,8 @@ bool leaves_host_alone(const std::string &config_path, const ClusterFlags &flags
 	return config && config->dataplane.ports.empty() && !files.read(config->paths.state + "/data-ports");
 }
 
-tl::expected<void, Failure> start_and_live(const std::string &config_path, const Config &config,
-					   Notify &notify)
+std::expected<void, Failure> start_and_live(const std::string &config_path, const Config &config,
+					    Notify &notify)
 {
 	SystemFiles files;
 	const SystemClock clock;
@@ -246,7 +246,7 @@ int run(const std::string &config_path, const ClusterFlags &flags)
 		stop_forwarding();
 	const auto opening = open_parts(config_path, flags);
 	const auto lived = opening ? start_and_live(config_path, opening->config, notify)
-				   : tl::unexpected(opening.error());
+				   : std::unexpected(opening.error());
 	if (lived)
 		return exit_ok;
 	const Error &error = lived.error().error;

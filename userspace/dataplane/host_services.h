@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <bit>
 #include <cstdint>
 #include <cstring>
 #include <span>
@@ -47,7 +48,7 @@ struct HostService {
 inline void add_host_rules(const HostService &service, nw_host_bank &bank)
 {
 	nw_host_rule rule{};
-	rule.port_be = __builtin_bswap16(service.port);
+	rule.port_be = std::byteswap(service.port);
 	rule.protocol = service.protocol;
 	for (const nw_side side : {NW_SIDE_INSIDE, NW_SIDE_OUTSIDE, NW_SIDE_BOTH})
 		if (service.side == NW_SIDE_BOTH || service.side == side)
@@ -87,8 +88,7 @@ inline void set_host_services(std::span<const HostService> services, nw_config &
 		if (service.is_restricted() || service.is_dhcp || service.protocol == HostService::vrrp)
 			add_host_rules(service, bank);
 		else
-			plain.push_back(
-				{__builtin_bswap16(service.port), service.protocol, service.is_remote});
+			plain.push_back({std::byteswap(service.port), service.protocol, service.is_remote});
 	const __u32 active = rules.active_bank & 1;
 	if (std::memcmp(&rules.bank[active], &bank, sizeof(bank)) != 0) {
 		rules.bank[active ^ 1] = bank;

@@ -86,7 +86,7 @@ Result<CompiledPolicy::Tables> tables_of(const model::Policy &policy, const Surr
 					 Budget budget)
 {
 	if (const auto compilable = check_compilable(policy); !compilable)
-		return tl::unexpected(compilable.error());
+		return std::unexpected(compilable.error());
 	if (policy.source_groups.size() > model::group_limit_count)
 		return fail(ErrorKind::resource_exhausted,
 			    text("the policy has ", policy.source_groups.size(), " groups: the limit is ",
@@ -100,7 +100,7 @@ Result<CompiledPolicy::Tables> tables_of(const model::Policy &policy, const Surr
 	budget.nodes -= node_count_of(hosts);
 	const auto gateway = gateway_of(policy, surroundings, budget);
 	if (!gateway)
-		return tl::unexpected(gateway.error());
+		return std::unexpected(gateway.error());
 	const std::uint32_t reserved = node_count_of(
 		**gateway, has_rejects(policy) || !(*gateway)->asymmetric.empty() ? budget.decisions : 0);
 	if (reserved > budget.nodes)
@@ -138,21 +138,22 @@ Result<CompiledPolicy> compile(const model::Policy &policy, const Surroundings &
 		return CompiledPolicy(std::make_shared<CompiledPolicy::Tables>(std::move(tables)));
 	};
 	if (!uses_sets(policy))
-		return tables_of(policy, surroundings, budget).map(shared);
+		return tables_of(policy, surroundings, budget).transform(shared);
 	Surroundings with_aliases = surroundings;
 	auto made = resolve(policy, bindings, with_aliases.resolvers.not_redirected);
 	if (!made)
-		return tl::unexpected(made.error());
+		return std::unexpected(made.error());
 	const auto resolved = std::make_shared<const Resolved>(std::move(*made));
-	return tables_of(resolved->policy, with_aliases, budget).map([&](CompiledPolicy::Tables &&tables) {
-		tables.classifier.sets = bindings.tables;
-		tables.resolved = resolved;
-		if (resolved->is_dynamic())
-			tables.compile_sample = [=] {
-				return compile(resolved->sample(), surroundings, budget);
-			};
-		return shared(std::move(tables));
-	});
+	return tables_of(resolved->policy, with_aliases, budget)
+		.transform([&](CompiledPolicy::Tables &&tables) {
+			tables.classifier.sets = bindings.tables;
+			tables.resolved = resolved;
+			if (resolved->is_dynamic())
+				tables.compile_sample = [=] {
+					return compile(resolved->sample(), surroundings, budget);
+				};
+			return shared(std::move(tables));
+		});
 }
 
 } // namespace neuwerk::policy

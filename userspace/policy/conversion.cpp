@@ -21,7 +21,7 @@ Result<model::Policy> read_record(const Node &tree, model::Action default_if_abs
 	Reading reading(tree, Writer::record);
 	model::Policy policy = read_policy(reading, tree, default_if_absent);
 	if (reading.failed())
-		return tl::unexpected(reading.error());
+		return std::unexpected(reading.error());
 	return policy;
 }
 
@@ -68,13 +68,14 @@ std::string yaml_in_language_1(const std::string &yaml)
 	const auto is_expected = [&](const DocumentTree &read) {
 		return write_json(read.root, Layout::compact) == write_json(tree->root, Layout::compact);
 	};
-	return read_document(edited, Syntax::yaml, Writer::record).map(is_expected).value_or(false) ? edited
-												    : "";
+	return read_document(edited, Syntax::yaml, Writer::record).transform(is_expected).value_or(false)
+		       ? edited
+		       : "";
 }
 
 bool has_conversions(std::string_view document)
 {
-	return document.find(text('"', conversion_note, R"(":)")) != std::string_view::npos;
+	return document.contains(text('"', conversion_note, R"(":)"));
 }
 
 // The text may lack defaults that the node's configuration has added to the document. The conversion whose

@@ -52,14 +52,14 @@ TEST_CASE("a stored document of language 1 becomes the recorded document of lang
 	CHECK(rules[1].allows == model::Permissions{.private_answers = true});
 	CHECK_FALSE(rules[1].strict_dns_binding);
 	CHECK(rules[2].match.destinations.size() == 2);
-	CHECK(converted.find(R"("require_absent":["authorization"])") != std::string::npos);
+	CHECK(converted.contains(R"("require_absent":["authorization"])"));
 }
 
 TEST_CASE("the YAML of a converted document keeps its comments, and shows the keys")
 {
 	const std::string converted = from_stored(stored_fixture("1.json"));
 	const std::string shown = yaml_with_conversions(stored_fixture("1.yaml"), converted);
-	CHECK(shown.find("}}  # opens the port\n") != std::string::npos);
+	CHECK(shown.contains("}}  # opens the port\n"));
 	CHECK(accept(shown, Syntax::yaml, {}).value().stored == converted);
 	const std::string shared = with_one_rule("&r {id: r, action: deny, mode: audit, match: {}}, *r");
 	CHECK(yaml_with_conversions(shared, from_stored(shared)).empty());
@@ -70,9 +70,9 @@ TEST_CASE("the YAML for an older release keeps its comments, and lacks the newer
 	const std::string converted = from_stored(stored_fixture("1.json"));
 	const std::string older = yaml_in_language_1(
 		"language: 2\n" + yaml_with_conversions(stored_fixture("1.yaml"), converted));
-	CHECK(older.find("}}  # opens the port\n") != std::string::npos);
+	CHECK(older.contains("}}  # opens the port\n"));
 	for (const char *key : {"language:", "allow_in_audit", "allow_private_answers", "require_absent"})
-		CHECK(older.find(key) == std::string::npos);
+		CHECK(!older.contains(key));
 	CHECK(parse(yaml_with_conversions(older, converted), Syntax::yaml).value() ==
 	      parse(converted, Syntax::json).value());
 	CHECK(yaml_in_language_1("source_groups:\n- rules:\n  - id: r # a\n    allow_in_audit: true\n"

@@ -82,7 +82,7 @@ TEST_CASE("a document that would be too large to store is refused before its rul
 		document += R"({"match":{}},)";
 	const auto refused = parse(document + "{}]}]}", Syntax::json, model::Action::deny, Writer::client);
 	REQUIRE_FALSE(refused);
-	CHECK(refused.error().what.find("values; the limit is 4194304") != std::string::npos);
+	CHECK(refused.error().what.contains("values; the limit is 4194304"));
 }
 
 TEST_CASE("the stored values are counted alike before and after a document is read")

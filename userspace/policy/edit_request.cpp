@@ -45,7 +45,7 @@ Result<RulePlaces> places_of(const model::Policy &policy, const RuleRequest &req
 	const auto from = place_of(*group, request.rule, !request.text);
 	const auto next = request.before ? place_of(*group, *request.before, true) : from;
 	if (!from || !next)
-		return tl::unexpected(from ? next.error() : from.error());
+		return std::unexpected(from ? next.error() : from.error());
 	RulePlaces places{static_cast<std::uint32_t>(group - policy.source_groups.begin()), *from, {}};
 	if (request.text)
 		places.to = places.after(next->value_or(static_cast<std::uint32_t>(group->rules.size())));
@@ -85,7 +85,7 @@ Result<AcceptedEdit> accept_edit(const model::Policy &policy, const RuleRequest 
 				  ", the rule that is written"));
 	refuse_misleading_rule(reading, top, tree, rule);
 	if (reading.failed())
-		return tl::unexpected(reading.error());
+		return std::unexpected(reading.error());
 	review_rule(reading, top, rule);
 	AcceptedEdit accepted{{places, materialised_rule(tree)}, reading.take_warnings()};
 	// Check the rule at the nesting depth that it will have in the document.
@@ -109,7 +109,7 @@ Result<RuleChange> read_change(const model::Policy &policy, const RuleEdit &edit
 	Reading reading(tree, Writer::record);
 	model::Rule rule = read_rule(reading, tree, Path(), *to, {group->mode, policy.binds_strictly.is_so});
 	if (reading.failed())
-		return tl::unexpected(reading.error());
+		return std::unexpected(reading.error());
 	return RuleChange{edit.places, std::move(rule)};
 }
 

@@ -50,12 +50,12 @@ std::string_view rules_of(std::string_view group)
 std::string id_of(std::string_view object)
 {
 	const std::string_view id = value_at(object, R"("id")");
-	if (id.size() >= 2 && id.find('\\') == std::string_view::npos)
+	if (id.size() >= 2 && !id.contains('\\'))
 		return std::string(id.substr(1, id.size() - 2));
 	return std::string(read_json(id).value_or(Node()).text());
 }
 
-tl::unexpected<Error> misfit()
+std::unexpected<Error> misfit()
 {
 	return fail(ErrorKind::corrupt, "the edit refers to a position that is not in the document");
 }
@@ -98,7 +98,7 @@ model::Policy outline_of(std::string_view stored)
 Result<std::string> stored_rule(std::string_view stored, std::string_view group, std::string_view rule)
 {
 	return accept_edit(outline_of(stored), {.group = group, .rule = rule})
-		.map([&](const AcceptedEdit &removal) {
+		.transform([&](const AcceptedEdit &removal) {
 			const RulePlaces &places = removal.edit.places;
 			return std::string(
 				items_of(rules_of(groups_of(stored)[places.group]))[places.from.value_or(0)]);

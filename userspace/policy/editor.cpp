@@ -14,7 +14,7 @@ namespace {
 
 using Rank = std::pair<std::uint32_t, std::size_t>; // priority and position; the lower is evaluated first
 
-tl::unexpected<Error> needs_compiler(const char *why)
+std::unexpected<Error> needs_compiler(const char *why)
 {
 	return fail(ErrorKind::resource_exhausted, why);
 }

@@ -118,15 +118,14 @@ TEST_CASE("mistakes with IPv6 are reported")
 		const auto read = accepted(sources, "", more);
 		return read ? std::string() : read.error().what;
 	};
-	CHECK(refusal("'fd00::/129'").find("a number from 0 to 128") != std::string::npos);
+	CHECK(refusal("'fd00::/129'").contains("a number from 0 to 128"));
 	for (const char *slip : {"'::ffff:10.0.0.0/104'", "'fd00:::1'", "'fe80::1%eth0'", "'[fd00::1]'"})
 		CHECK(refusal(slip).starts_with("E_IP"));
 	CHECK(refusal(dual, ", tests: [{from: 10.0.0.2, to: 'fd00::1', proto: icmpv6, expect: deny}]")
-		      .find("two families") != std::string::npos);
-	CHECK(accepted("'FD00::1/64'", "").value().warnings.at(0).what.find("whole network fd00::/64") !=
-	      std::string::npos);
+		      .contains("two families"));
+	CHECK(accepted("'FD00::1/64'", "").value().warnings.at(0).what.contains("whole network fd00::/64"));
 	const char *half = "{id: r, action: deny, match: {dst_cidrs: [0.0.0.0/0]}}";
-	CHECK(accepted(dual, half).value().warnings.at(0).what.find("add ::/0") != std::string::npos);
+	CHECK(accepted(dual, half).value().warnings.at(0).what.contains("add ::/0"));
 	CHECK(accepted("10.0.0.0/8", half).value().warnings.empty());
 }
 
@@ -140,5 +139,5 @@ TEST_CASE("prefixes that the maps have no room for are refused")
 	for (const std::uint32_t nodes : {20, 65})
 		CHECK(policy::compile(many, {}, {.nodes = nodes})
 			      .error()
-			      .what.find(text("more than ", nodes, " nodes")) != std::string::npos);
+			      .what.contains(text("more than ", nodes, " nodes")));
 }

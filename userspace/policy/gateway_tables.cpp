@@ -60,7 +60,7 @@ Result<std::shared_ptr<const Gateway>> gateway_of(const model::Policy &policy,
 	auto inbound = policy.inbound.empty() ? Classifier() : compile_inbound(policy.inbound, budget);
 	auto ranges = nat_ranges_of(policy, surroundings.nat_groups);
 	if (!inbound || !ranges)
-		return tl::unexpected(inbound ? ranges.error() : inbound.error());
+		return std::unexpected(inbound ? ranges.error() : inbound.error());
 	Gateway gateway{.inbound = std::move(*inbound),
 			.internal = surroundings.internal,
 			.nat_groups = surroundings.nat_groups,

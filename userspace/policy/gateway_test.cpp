@@ -18,7 +18,10 @@ struct Site {
 	explicit Site(const std::string &document, std::vector<std::string> nat_groups = {},
 		      const policy::SetBindings &bindings = {.now_s = 1'800'000'000})
 	    : accepted(policy::accept(document, policy::Syntax::yaml, {})
-			       .or_else([](const Error &error) { FAIL(error.what); })
+			       .transform_error([](const Error &error) {
+				       FAIL(error.what);
+				       return error;
+			       })
 			       .value()),
 	      compiled(policy::compile(accepted.policy,
 				       {{{ipv4(0x0a000000), 8}, parse_network("2001:db8:1::/48").value()},
@@ -41,9 +44,7 @@ struct Site {
 
 	[[nodiscard]] bool warns(std::string_view words) const
 	{
-		const auto says = [&](const policy::Warning &each) {
-			return each.what.find(words) != std::string::npos;
-		};
+		const auto says = [&](const policy::Warning &each) { return each.what.contains(words); };
 		return std::ranges::any_of(accepted.warnings, says) ||
 		       std::ranges::any_of(policy::gateway_warnings(accepted.policy, compiled), says);
 	}
@@ -69,7 +70,7 @@ void check_refusal(const std::string &document, const std::string &words)
 {
 	const auto accepted = policy::accept(document, policy::Syntax::yaml, {});
 	REQUIRE_MESSAGE(!accepted, document);
-	CHECK_MESSAGE(accepted.error().what.find(words) != std::string::npos, accepted.error().what);
+	CHECK_MESSAGE(accepted.error().what.contains(words), accepted.error().what);
 }
 
 } // namespace
@@ -96,7 +97,7 @@ TEST_CASE("the policy fixture of feature level 5 passes its tests, and survives 
 TEST_CASE("a policy without gateway features stores and publishes none")
 {
 	const Site site(lan_with("{id: all, action: allow, match: {}}"));
-	CHECK(site.accepted.stored.find("\"in") == std::string::npos);
+	CHECK(!site.accepted.stored.contains("\"in"));
 	CHECK((site.gateway.flags | site.gateway.internal_count | site.gateway.nat_range_count) == 0);
 	CHECK(site.compiled.node_count() == site.compiled.nodes().size());
 }

@@ -76,8 +76,7 @@ bool needs_packet_order(const model::Policy &policy)
 
 bool is_exact_host(std::string_view entry)
 {
-	return !entry.starts_with('.') && entry.find('*') == std::string_view::npos &&
-	       !sets::is_set_entry(entry);
+	return !entry.starts_with('.') && !entry.contains('*') && !sets::is_set_entry(entry);
 }
 
 // A rule that lists its destination networks has named the addresses that it means.

@@ -18,7 +18,7 @@ Result<Accepted> accept_rule(const std::string &keys, const Terms &terms = {})
 
 bool says(const Result<Accepted> &read, std::string_view part)
 {
-	return (read ? read->warnings.at(0).what : read.error().what).find(part) != std::string::npos;
+	return (read ? read->warnings.at(0).what : read.error().what).contains(part);
 }
 
 } // namespace

@@ -87,11 +87,10 @@ TEST_CASE("a wrong injection rule is refused at its key")
 		CAPTURE(each.second);
 		const auto accepted = accept_injection({{each.first, each.second}});
 		REQUIRE_FALSE(accepted);
-		CHECK_MESSAGE(accepted.error().what.find("inject[0]." + each.first) != std::string::npos,
+		CHECK_MESSAGE(accepted.error().what.contains("inject[0]." + each.first),
 			      accepted.error().what);
 	}
-	CHECK(accept_injection({{"secret", "'pasted value'"}}).error().what.find("pasted") ==
-	      std::string::npos);
+	CHECK(!accept_injection({{"secret", "'pasted value'"}}).error().what.contains("pasted"));
 }
 
 TEST_CASE("the review names an injection rule that cannot apply, and a wildcard")

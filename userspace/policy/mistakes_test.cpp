@@ -31,7 +31,7 @@ std::vector<std::string> warnings(std::string_view document, Syntax syntax = Syn
 
 bool contains(std::string_view words, std::string_view part)
 {
-	return words.find(part) != std::string_view::npos;
+	return words.contains(part);
 }
 
 std::string with_rule(std::string_view rule)

@@ -68,7 +68,7 @@ Result<DocumentTree> read_document(std::string_view document, Syntax syntax, Wri
 {
 	auto tree = read_tree(document, syntax, writer);
 	if (!tree)
-		return tl::unexpected(tree.error());
+		return std::unexpected(tree.error());
 	const Node *language = member(*tree, "language");
 	if (!language)
 		return DocumentTree{std::move(*tree)};
@@ -84,11 +84,11 @@ Result<model::Policy> parse(std::string_view document, Syntax syntax, model::Act
 {
 	const auto tree = read_document(document, syntax, writer);
 	if (!tree)
-		return tl::unexpected(tree.error());
+		return std::unexpected(tree.error());
 	Reading reading(tree->root, writer);
 	model::Policy policy = read_policy(reading, tree->root, default_if_absent);
 	if (reading.failed())
-		return tl::unexpected(with_lookalike(reading.error(), document, reading.line()));
+		return std::unexpected(with_lookalike(reading.error(), document, reading.line()));
 	return policy;
 }
 
@@ -96,7 +96,7 @@ Result<Accepted> accept(std::string_view document, Syntax syntax, const Terms &t
 {
 	auto read = read_document(document, syntax, terms.writer);
 	if (!read)
-		return tl::unexpected(read.error());
+		return std::unexpected(read.error());
 	Node &tree = read->root;
 	if (!terms.group_mode.empty())
 		insert_group_mode(tree, terms.group_mode);
@@ -108,7 +108,7 @@ Result<Accepted> accept(std::string_view document, Syntax syntax, const Terms &t
 	Accepted accepted{.has_new_keys = read->names_language};
 	accepted.policy = read_policy(reading, tree, terms.default_if_absent);
 	if (reading.failed())
-		return tl::unexpected(with_lookalike(reading.error(), document, reading.line()));
+		return std::unexpected(with_lookalike(reading.error(), document, reading.line()));
 	note_new_keys(tree, accepted);
 	if (convert(tree, terms, accepted)) {
 		reading.clear_warnings();
@@ -118,7 +118,7 @@ Result<Accepted> accept(std::string_view document, Syntax syntax, const Terms &t
 		refuse_misleading_rules(reading, tree, accepted.policy);
 	review_policy(accepted.policy, reading);
 	if (reading.failed())
-		return tl::unexpected(reading.error());
+		return std::unexpected(reading.error());
 	accepted.warnings = reading.take_warnings();
 	auto [stored, value_count] = materialised(std::move(tree), accepted.policy, document.size());
 	if (stored.size() > stored_limit_bytes || value_count > node_limit) // nobody could read it again
@@ -163,7 +163,7 @@ Result<std::string> to_yaml(std::string_view json)
 {
 	const auto tree = read_json(json);
 	if (!tree)
-		return tl::unexpected(tree.error());
+		return std::unexpected(tree.error());
 	return write_yaml(*tree);
 }
 

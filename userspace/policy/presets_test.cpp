@@ -27,7 +27,7 @@ TEST_CASE("a preset is stored and evaluated as its hosts, and a note keeps its t
 	const Accepted named = accept_hosts("a.test, ' @PyPI', b.test").value();
 	const Accepted listed = accept_hosts("a.test, pypi.org, files.pythonhosted.org, b.test").value();
 	CHECK(named.stored == listed.stored);
-	CHECK(named.stored.find(R"("x-why":{"hosts":["@npm"]})") != std::string::npos);
+	CHECK(named.stored.contains(R"("x-why":{"hosts":["@npm"]})"));
 	CHECK(named.policy == listed.policy);
 	CHECK(named.warnings.empty());
 	CHECK(parse(document_with_hosts("a.test, '@pypi', b.test"), Syntax::yaml) == listed.policy);
@@ -37,7 +37,7 @@ TEST_CASE("a single rule is stored with the hosts of its preset")
 {
 	const RuleRequest request{"ci", "js", R"({"action": "deny", "match": {"hosts": ["@npm"]}})"};
 	const std::string rule = accept_edit(accept_hosts("a.test")->policy, request).value().edit.rule;
-	CHECK(rule.find(R"("hosts":["registry.npmjs.org","registry.yarnpkg.com"])") != std::string::npos);
+	CHECK(rule.contains(R"("hosts":["registry.npmjs.org","registry.yarnpkg.com"])"));
 }
 
 TEST_CASE("errors and warnings about presets name the entry as it was written")
@@ -52,8 +52,7 @@ TEST_CASE("errors and warnings about presets name the entry as it was written")
 	for (const auto &row : rows) {
 		const auto accepted = accept(row.first, Syntax::yaml, {});
 		REQUIRE(!accepted);
-		CHECK_MESSAGE(accepted.error().what.find(row.second) != std::string::npos,
-			      accepted.error().what);
+		CHECK_MESSAGE(accepted.error().what.contains(row.second), accepted.error().what);
 	}
 	const std::vector<Warning> warnings = accept_hosts("'@apt-2', '@go'").value().warnings;
 	REQUIRE(warnings.size() == 1);

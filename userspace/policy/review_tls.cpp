@@ -41,14 +41,14 @@ constexpr std::array known_methods{"GET",     "HEAD",       "POST",     "PUT",  
 // Returns why no request has this path, or the empty string.
 std::string_view problem_of_path(std::string_view path)
 {
-	if (!path.starts_with('/') || path.find('?') != std::string::npos)
+	if (!path.starts_with('/') || path.contains('?'))
 		return "matches no path: a path begins with / and ends before the query";
 	if (path.ends_with('*'))
 		return "has no wildcard: use prefix, without the *";
-	if (path.find('*') != std::string::npos)
+	if (path.contains('*'))
 		return "has no wildcard, so the * matches only itself: use a regex such as "
 		       "'^/repos/[^/]+/hooks/'";
-	if (path.find('%') != std::string::npos)
+	if (path.contains('%'))
 		return "is compared with the decoded path: write the character itself in place of %XX";
 	return "";
 }
@@ -56,7 +56,7 @@ std::string_view problem_of_path(std::string_view path)
 std::string_view problem_of_path_regex(std::string_view regex)
 {
 	regex.remove_prefix(regex.starts_with("(?i)") ? 4 : 0);
-	const auto has = [&](std::string_view part) { return regex.find(part) != std::string_view::npos; };
+	const auto has = [&](std::string_view part) { return regex.contains(part); };
 	const std::size_t first = regex.find_first_not_of("^(");
 	const bool lacks_slash = regex.starts_with('^') && first != std::string_view::npos &&
 				 std::isalnum(static_cast<unsigned char>(regex[first])) != 0;
@@ -74,7 +74,7 @@ void review_headers(Reading &reading, const Path &message, const std::optional<m
 		return;
 	for (const auto &[name, values] : headers->exact)
 		if (name == "content-type" && std::ranges::none_of(values, [](const std::string &value) {
-			    return value.find(';') != std::string::npos;
+			    return value.contains(';');
 		    }))
 			reading.warn({message, "headers"}, text(quoted(values.front()), " does not match ",
 								quoted(values.front() + "; charset=utf-8"),

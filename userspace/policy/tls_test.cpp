@@ -65,7 +65,7 @@ TEST_CASE("a mistake in a test with a URL is named")
 	      {"to: a.test", "proto"}}) {
 		const auto refused = with_url_test(fields);
 		REQUIRE_MESSAGE(!refused, std::string(fields));
-		CHECK_MESSAGE(refused.error().what.find(cause) != std::string::npos, refused.error().what);
+		CHECK_MESSAGE(refused.error().what.contains(cause), refused.error().what);
 	}
 }
 
@@ -91,7 +91,7 @@ TEST_CASE("a TLS rule that does not do what it seems to gets a warning")
 	      {allow(get + "/]}, headers: {exact: {Content-Type: [text/html]}}}}}"), "charset"},
 	      {deny + ", " + allow("hosts: [.a.test]"), "rule 'r' allows UDP port 443"},
 	      {deny + ", " + allow("dst_ports: [443]"), "rule 'r' allows UDP port 443"}})
-		CHECK_MESSAGE(tls_warnings(rules).find(cause) != std::string::npos, rules);
+		CHECK_MESSAGE(tls_warnings(rules).contains(cause), rules);
 	CHECK(tls_warnings(deny, "allow").starts_with("the default allows UDP port 443"));
 	for (const std::string &rules :
 	     {allow("hosts: [a.test], tls: {sni: [a.test]}"), allow(get + "/docs/]}}}}"),

@@ -98,7 +98,7 @@ bool expect_name(SSL *ssl, const std::string &name)
 	       (!needs_wildcard || SSL_add1_host(ssl, ('*' + name.substr(dot)).c_str()) == 1);
 }
 
-tl::unexpected<Error> bad_settings(std::string what)
+std::unexpected<Error> bad_settings(std::string what)
 {
 	ERR_clear_error();
 	return fail(ErrorKind::invalid_argument, std::move(what));
@@ -171,7 +171,7 @@ Result<std::shared_ptr<const Configuration>> Configuration::of(Settings settings
 	if (loaded && made->settings_.verifies_upstream)
 		loaded = made->contexts_->load_trust(made->settings_);
 	if (!loaded)
-		return tl::unexpected(loaded.error());
+		return std::unexpected(loaded.error());
 	return made;
 }
 
@@ -185,7 +185,7 @@ Result<Hop> Configuration::hop_to_parent(std::string_view authority) const
 	if (!settings_.parent)
 		return fail(ErrorKind::unavailable, "the parent proxy has just been removed");
 	return ParentHandshake::make(*settings_.parent, parent_turn_, authority)
-		.map([](std::unique_ptr<ParentHandshake> &&parent) {
+		.transform([](std::unique_ptr<ParentHandshake> &&parent) {
 			const Endpoint endpoint = parent->endpoint;
 			return Hop{endpoint, std::move(parent)};
 		});

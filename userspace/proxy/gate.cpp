@@ -82,12 +82,12 @@ Result<> Gate::connect(const Configuration &configuration, bool needs_tunnel)
 	Result<Hop> hop =
 		authority ? configuration.hop_to_parent(needs_tunnel ? *authority : "") : Hop{destination()};
 	if (!hop)
-		return tl::unexpected(hop.error());
+		return std::unexpected(hop.error());
 	model::Packet upstream = packet_;
 	upstream.destination = hop->endpoint.address;
 	Result<Egress> egress = worker_.shared.dependencies.egress_of(upstream, authority.has_value());
 	if (!egress)
-		return tl::unexpected(egress.error());
+		return std::unexpected(egress.error());
 	// Later connections may be forwarded, and the server must see the same address for all.
 	if (settings.keeps_client_address && egress->is_untranslated && !is_explicit &&
 	    any_resolver() != inspection::Selection::AnyResolver::unreachable) {

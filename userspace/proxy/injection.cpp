@@ -154,7 +154,7 @@ std::unique_ptr<EchoGuard> guard_for(const Injection &injection, std::span<const
 			continue;
 		const std::string &value = found->second.value;
 		for (const Replacement &each : replacements)
-			if (basic_credentials(each.to).value_or("").find(value) != std::string::npos)
+			if (basic_credentials(each.to).value_or("").contains(value))
 				add(each.to.substr(basic_scheme.size()),
 				    each.from.substr(basic_scheme.size()));
 		add(value, rule->placeholder);
@@ -195,22 +195,22 @@ std::vector<QueryParameter> query_of(std::string_view target)
 	return parameters;
 }
 
-tl::expected<std::vector<Replacement>, Refusal> inject(const Injection &injection,
-						       inspection::Headers headers, std::string_view target)
+std::expected<std::vector<Replacement>, Refusal> inject(const Injection &injection,
+							inspection::Headers headers, std::string_view target)
 {
 	Injector injector(injection);
 	std::vector<Replacement> replacements;
 	for (const inspection::Header &header : headers) {
 		auto value = injector.new_value(header);
 		if (injector.refusal)
-			return tl::unexpected(std::move(*injector.refusal));
+			return std::unexpected(std::move(*injector.refusal));
 		if (value)
 			replacements.push_back(
 				{std::string(header.name), std::string(header.value), std::move(*value)});
 	}
 	auto filled = injection.parameters.empty() ? std::nullopt : injector.new_target(target);
 	if (injector.refusal)
-		return tl::unexpected(std::move(*injector.refusal));
+		return std::unexpected(std::move(*injector.refusal));
 	if (filled)
 		replacements.push_back({std::string(target_field), std::string(target), std::move(*filled)});
 	return replacements;

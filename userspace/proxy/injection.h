@@ -24,7 +24,7 @@ struct QueryParameter {
 [[nodiscard]] std::optional<std::string> basic_credentials(std::string_view value);
 
 // A refusal has not been reported, and contains no value.
-[[nodiscard]] tl::expected<std::vector<Replacement>, Refusal>
+[[nodiscard]] std::expected<std::vector<Replacement>, Refusal>
 inject(const Injection &injection, inspection::Headers headers, std::string_view target);
 
 // Returns null if the rules have no secret for the host that is long enough to be searched.

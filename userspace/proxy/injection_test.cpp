@@ -20,7 +20,7 @@ struct InjectionFixture {
 		const inspection::Header header{name, value};
 		const auto made = inject({rules, secrets, "api.example", is_verified}, {&header, 1}, "/");
 		if (!made) {
-			CHECK(made.error().body().find("ONE") == std::string::npos);
+			CHECK(!made.error().body().contains("ONE"));
 			return std::string(inspection::row_of(made.error().reason).name);
 		}
 		return made->empty() ? value : made->front().to;
@@ -162,6 +162,5 @@ TEST_CASE_FIXTURE(InjectionFixture, "a response is guarded against each form of 
 		CHECK(masked(other + form) == other + "stand-in");
 	CHECK(masked(sent_basic.to) == sent_basic.from);
 	for (const std::string user : {"a:", "ab:", "abcdef:"})
-		CHECK(masked(basic(user + value)).find(basic(user + value).substr(18, 12)) ==
-		      std::string::npos);
+		CHECK(!masked(basic(user + value)).contains(basic(user + value).substr(18, 12)));
 }

@@ -40,7 +40,7 @@ Result<> Peer::connect(Hop hop, const Egress &egress, const Settings &settings, 
 		return flows.uses_port({egress.source.value_or(Address()), port}, hop.endpoint);
 	});
 	if (!fd)
-		return tl::unexpected(fd.error());
+		return std::unexpected(fd.error());
 	if (!adopt(std::move(*fd), std::move(flow)))
 		return fail(ErrorKind::resource_exhausted, "epoll takes no further socket");
 	parent_ = std::move(hop.parent);

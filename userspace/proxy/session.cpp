@@ -249,9 +249,7 @@ void Session::fail_with_page(inspection::Reason reason, std::string detail)
 	if (phase_ == Phase::bridging)
 		return bridge_->abort(refusal);
 	refusal_ = std::make_unique<Refusal>(refusal);
-	const auto offers = [&](std::string_view id) {
-		return first_->hello().alpn.find(id) != std::string::npos;
-	};
+	const auto offers = [&](std::string_view id) { return first_->hello().alpn.contains(id); };
 	answer_hello(offers("http/1.1") ? "http/1.1" : offers("h2") ? "h2" : "");
 }
 

@@ -73,7 +73,7 @@ std::optional<Endpoint> endpoint_by(decltype(getsockname) *query, int fd)
 }
 
 // A conflict means that another port may work.
-tl::unexpected<Error> connect_failure(std::string_view call, bool may_lack_ports = false)
+std::unexpected<Error> connect_failure(std::string_view call, bool may_lack_ports = false)
 {
 	const int error = errno;
 	if (error == EADDRINUSE || (may_lack_ports && error == EADDRNOTAVAIL))

@@ -14,7 +14,7 @@ Result<std::optional<std::string>> read_if_there(Files &files, const std::string
 		return std::move(*content);
 	if (content.error().kind == ErrorKind::not_found)
 		return std::nullopt;
-	return tl::unexpected(std::move(content.error()));
+	return std::unexpected(std::move(content.error()));
 }
 
 Result<std::optional<crypto::Issued>>

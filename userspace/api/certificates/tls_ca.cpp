@@ -69,7 +69,7 @@ Result<std::string> HttpCa::redate(const state::Record &certificate)
 	if (!written && written.error().kind == ErrorKind::conflict)
 		return certificate.value; // another member wrote first; the next check reads its result
 	if (!written)
-		return tl::unexpected(written.error());
+		return std::unexpected(written.error());
 	log::warning(text("http tls: the CA was dated by a wrong clock, or ends soon: ", material_.ca_path,
 			  " now has the same name and key and no expiry; clients that check the validity "
 			  "dates of a CA need the new file"));
@@ -90,12 +90,12 @@ Result<crypto::Issued> HttpCa::find_or_create(bool replaces_lost_ca)
 	NW_TRY(certificate());
 	auto ca = stored();
 	if (!ca)
-		return tl::unexpected(std::move(ca.error()));
+		return std::unexpected(std::move(ca.error()));
 	if (*ca)
 		return std::move(**ca);
 	ca = read_ca(files_, "http tls", material_.ca_path, material_.ca_key_path);
 	if (!ca && !replaces_lost_ca)
-		return tl::unexpected(std::move(ca.error()));
+		return std::unexpected(std::move(ca.error()));
 	if (ca && *ca) {
 		log::info(text("http tls: imported the CA of ", material_.ca_key_path,
 			       "; the file is not read again"));

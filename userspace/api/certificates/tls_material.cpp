@@ -165,11 +165,11 @@ Result<> TlsDirectory::renew_own(const std::string &certificate, const std::stri
 	const auto facts = crypto::certificate_facts(certificate);
 	const auto public_key = cached_public_key_of(key);
 	if (!facts || !public_key)
-		return tl::unexpected(facts ? public_key.error() : facts.error());
+		return std::unexpected(facts ? public_key.error() : facts.error());
 	const auto ca = ca_.certificate();
 	const auto published = read_if_there(files_, material_.ca_path);
 	if (!ca || !published)
-		return tl::unexpected(ca ? published.error() : ca.error());
+		return std::unexpected(ca ? published.error() : ca.error());
 	const bool is_current = !is_leaf_due(facts->leaf.validity, options_.now_s) &&
 				facts->public_key == *public_key &&
 				(names_.empty() || are_same(facts->leaf.names, names_));
@@ -226,7 +226,7 @@ Result<TlsMaterial> TlsDirectory::prepare()
 	if (done && certificate && !is_own_leaf(*certificate))
 		done = keep_operators(*certificate);
 	if (!done)
-		return tl::unexpected(done.error());
+		return std::unexpected(done.error());
 	// The existing certificate stays in use until it can be renewed.
 	if (const auto renewed = renew(); !renewed)
 		log::warning(text("http tls: ", material_.certificate_path,

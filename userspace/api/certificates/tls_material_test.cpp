@@ -31,7 +31,7 @@ TEST_CASE("each name appears once in the certificate, in the order of the config
 	Site site;
 	REQUIRE(site.prepare());
 	const std::string shown = site.shown_names();
-	CHECK_MESSAGE(shown.find(" IP Address:192.0.2.7, DNS:fw.example.net\n") != std::string::npos, shown);
+	CHECK_MESSAGE(shown.contains(" IP Address:192.0.2.7, DNS:fw.example.net\n"), shown);
 }
 
 TEST_CASE("the CA key is sealed in the store, and never saved in plaintext")
@@ -44,7 +44,7 @@ TEST_CASE("the CA key is sealed in the store, and never saved in plaintext")
 	CHECK(crypto::check_ca_pair(site.content("ca.crt"), crypto::key_pem_of_der(*der).value()));
 	const auto records = site.store->list("");
 	for (const auto &record : *records)
-		CHECK(record.value.find(*der) == std::string::npos);
+		CHECK(!record.value.contains(*der));
 }
 
 TEST_CASE("a second start only fixes the mode of the key and applies changed names")
@@ -233,7 +233,7 @@ TEST_CASE("without a leaf, an incomplete or mismatched CA fails the start")
 	CHECK(refusal([](Site &site) {
 		      site.write("ca.crt", make_ca(site, "one").certificate_pem);
 		      site.write("ca.key", "no key");
-	      }).find("ca.key: private key: DER: ") != std::string::npos);
+	      }).contains("ca.key: private key: DER: "));
 }
 
 TEST_CASE("with another secret.key no leaf is issued, and the error names the record")

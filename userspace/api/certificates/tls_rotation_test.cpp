@@ -64,6 +64,6 @@ TEST_CASE("a rotation that would lock clients out is refused")
 					     .value(),
 				     key};
 	REQUIRE(site.store->write({ca_records(http_ca, limited, sealing).value(), "test"}));
-	CHECK(rotate(site).error().what.find("path length") != std::string::npos);
+	CHECK(rotate(site).error().what.contains("path length"));
 	CHECK(site.store->get(http_ca.certificate).value().value().value == limited.certificate_pem);
 }

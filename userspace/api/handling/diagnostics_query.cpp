@@ -53,7 +53,7 @@ Result<std::uint32_t> limit_of(const Call &call, std::uint32_t otherwise, std::u
 		std::clamp<std::uint64_t>(limit.value_or(otherwise), 1, std::uint64_t{max}));
 }
 
-tl::unexpected<Error> refused(std::string_view key, std::string_view value, std::string_view why)
+std::unexpected<Error> refused(std::string_view key, std::string_view value, std::string_view why)
 {
 	return fail(ErrorKind::invalid_argument, text("invalid ", key, " value: ", value, ": ", why));
 }
@@ -61,7 +61,7 @@ tl::unexpected<Error> refused(std::string_view key, std::string_view value, std:
 // Parses "10.0.0.7" or "10.0.0.7/24". Host bits are allowed, because users often type them.
 Result<Network> network_of(const std::string &value)
 {
-	return parse_address_and_length(value).map(
+	return parse_address_and_length(value).transform(
 		[](const Network &written) { return Network::around(written.address, written.length); });
 }
 
@@ -116,7 +116,7 @@ Result<FindingFilter> finding_filter(const Call &call)
 	const auto until = number_of<std::int64_t>(call, "until");
 	for (const auto *time : {&since, &until})
 		if (!*time)
-			return tl::unexpected(time->error());
+			return std::unexpected(time->error());
 	filter.since_s = *since;
 	filter.until_s = *until;
 	filter.limit = NW_TRY(finding_limit(call));

@@ -23,7 +23,7 @@ public:
 	// clang-format on
 
 protected:
-	static tl::unexpected<Error> refuse()
+	static std::unexpected<Error> refuse()
 	{
 		return fail(ErrorKind::unavailable, "the test has no appliance");
 	}

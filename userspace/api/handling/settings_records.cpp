@@ -19,7 +19,7 @@ Result<PerformanceMode> read_performance_mode(const state::Store &store)
 		return PerformanceMode{};
 	const std::string &value = record->value;
 	if (value != "0" && value != "1")
-		return tl::unexpected(records::damaged(records::key::performance_mode, "neither 0 nor 1"));
+		return std::unexpected(records::damaged(records::key::performance_mode, "neither 0 nor 1"));
 	return PerformanceMode{.is_enabled = value == "1", .is_set = true};
 }
 
@@ -31,7 +31,7 @@ Result<Choice> choice_of(const records::NodeSetting &setting, std::string_view r
 	fields.required(setting.field, choice.word, setting.choices);
 	fields.optional("until_ms", until_ms);
 	if (const auto read = fields.result(); !read)
-		return tl::unexpected(records::damaged(setting.key, read.error().what));
+		return std::unexpected(records::damaged(setting.key, read.error().what));
 	if (until_ms != 0)
 		choice.until_ms = until_ms;
 	return choice;
@@ -51,7 +51,7 @@ Result<ThreatIntel> threat_intel_of(std::string_view record)
 	fields.required("enabled", settings.is_enabled);
 	fields.required("alert_threshold", settings.alert_threshold, {"low", "medium", "high", "critical"});
 	if (const auto read = fields.result(); !read)
-		return tl::unexpected(records::damaged(records::key::threat_intel, read.error().what));
+		return std::unexpected(records::damaged(records::key::threat_intel, read.error().what));
 	return settings;
 }
 

@@ -28,7 +28,7 @@ struct Wanted {
 	std::vector<PortRange> source_ports, destination_ports;
 };
 
-tl::unexpected<Error> refused(std::string_view key, std::string_view value, std::string_view why)
+std::unexpected<Error> refused(std::string_view key, std::string_view value, std::string_view why)
 {
 	return fail(ErrorKind::invalid_argument, text("invalid ", key, " value: ", value, ": ", why));
 }
@@ -165,7 +165,7 @@ Result<WiretapFilter> wiretap_filter(const Call &call)
 	      collect_protocols(call, *wanted), collect(call, "src_port", read_ports, wanted->source_ports),
 	      collect(call, "dst_port", read_ports, wanted->destination_ports)})
 		if (!read)
-			return tl::unexpected(read.error());
+			return std::unexpected(read.error());
 	return [wanted](const WiretapFlow &flow) { return wants(*wanted, flow); };
 }
 

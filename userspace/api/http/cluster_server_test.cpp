@@ -106,8 +106,8 @@ TEST_CASE("a stream of the leader comes through the follower and ends with it")
 	TestClient client = pair.b.client();
 	REQUIRE(client.send(get("/api/v1/stream")));
 	REQUIRE(client.receive_until("\r\n\r\n"));
-	CHECK(client.pending().find("text/event-stream") != std::string::npos);
-	CHECK(client.pending().find("x-cluster-index: 40") != std::string::npos);
+	CHECK(client.pending().contains("text/event-stream"));
+	CHECK(client.pending().contains("x-cluster-index: 40"));
 	pair.a.feed->say("data: 1\n\n");
 	CHECK(client.receive_until("data: 1\n\n"));
 	pair.a.feed->say("data: 2\n\n", true);

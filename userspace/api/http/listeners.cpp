@@ -108,7 +108,7 @@ Result<> Listeners::open_unix(const std::string &path)
 	unix_path_ = path;
 	// Set the mode before listen(), so that no client can connect until it is 0600.
 	if (chmod(path.c_str(), S_IRUSR | S_IWUSR) != 0)
-		return tl::unexpected(system_error("api socket", path, errno));
+		return std::unexpected(system_error("api socket", path, errno));
 	(void)unix_.listen(asio::socket_base::max_listen_connections, error);
 	if (error)
 		return refused(error.message());

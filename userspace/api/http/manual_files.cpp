@@ -29,9 +29,9 @@ constexpr std::array<std::pair<std::string_view, std::string_view>, 8> content_t
 // The path is not decoded, and none of its segments starts with a dot.
 bool is_plain_path(std::string_view path)
 {
-	return path.find("/.") == std::string_view::npos && std::ranges::all_of(path, [](unsigned char c) {
-		       return std::isalnum(c) != 0 || c == '/' || c == '.' || c == '-' || c == '_';
-	       });
+	return !path.contains("/.") && std::ranges::all_of(path, [](unsigned char c) {
+		return std::isalnum(c) != 0 || c == '/' || c == '.' || c == '-' || c == '_';
+	});
 }
 
 Response not_found(const std::string &directory)

@@ -46,7 +46,7 @@ struct Node {
 	{
 		PassedRequest request{.method = std::string(method), .request = {}};
 		request.request.path = target.substr(0, target.find('?'));
-		if (target.find('?') != std::string_view::npos)
+		if (target.contains('?'))
 			request.request.query = target.substr(target.find('?') + 1);
 		request.request.headers = std::move(headers);
 		request.request.body = method == "PUT" ? "{}" : "";

@@ -236,7 +236,7 @@ TEST_CASE("an unknown API path is 404 for every caller, and other paths serve th
 		CHECK(bench.status("POST", path) == (is_api ? 404 : 405));
 	}
 	CHECK(bench.body("GET", "/api/v1/nothing") == R"({"error":"not found"})");
-	CHECK(bench.body("GET", "/login").find("<h1>Neuwerk</h1>") != std::string::npos);
+	CHECK(bench.body("GET", "/login").contains("<h1>Neuwerk</h1>"));
 	CHECK(bench.decide("GET", "/").name == "/ui");
 	CHECK(bench.decide("GET", "/api/v1/nothing").name == "unmatched");
 	CHECK(bench.decide("GET", "/api/v1/things/a", "admin").name == "/api/v1/things/{name}");

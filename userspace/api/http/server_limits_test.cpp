@@ -155,7 +155,7 @@ TEST_CASE("an idle stream sends keep-alives; HTTP/1.0 gets no chunks; HEAD gets 
 	TestClient old = bench.client();
 	(void)old.send("GET /api/v1/stream HTTP/1.0\r\n\r\n");
 	CHECK(old.receive_until("\r\n\r\n: keep-alive\n\n: keep-alive\n\n"));
-	CHECK(old.pending().find("chunked") == std::string::npos);
+	CHECK(!old.pending().contains("chunked"));
 	TestClient head = bench.client();
 	(void)head.send("HEAD /api/v1/stream HTTP/1.1\r\nHost: x\r\n\r\n");
 	CHECK(head.reply(true).status == 200);

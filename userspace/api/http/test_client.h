@@ -104,7 +104,7 @@ public:
 	// Reads on until `pending_` holds `what`; false at the end.
 	bool receive_until(std::string_view what)
 	{
-		while (pending_.find(what) == std::string::npos) {
+		while (!pending_.contains(what)) {
 			const std::string more = receive();
 			if (more.empty())
 				return false;

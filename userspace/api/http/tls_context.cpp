@@ -27,7 +27,7 @@ int choose_protocol(SSL *, const unsigned char **out, unsigned char *out_bytes, 
 	return found == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_ALERT_FATAL;
 }
 
-tl::unexpected<Error> refused(const std::string &path, const error_code &error)
+std::unexpected<Error> refused(const std::string &path, const error_code &error)
 {
 	return fail(ErrorKind::invalid_argument, text("http certificate: ", path, ": ", error.message()));
 }

@@ -24,8 +24,7 @@ bool accepts_gzip(const Request &request)
 	if (start == std::string_view::npos)
 		return false;
 	const std::string_view entry = accepted.substr(start, accepted.find(',', start) - start);
-	return entry.find(';') == std::string_view::npos ||
-	       entry.find_first_of("123456789") != std::string_view::npos;
+	return !entry.contains(';') || entry.find_first_of("123456789") != std::string_view::npos;
 }
 
 } // namespace

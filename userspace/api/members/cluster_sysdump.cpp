@@ -58,7 +58,7 @@ std::vector<NodeDump> gather(Services &services, const Call &call, const Cluster
 			auto own = own_archive();
 			dumps.push_back(
 				dump_of(node, own ? Result<Response>(Response{.body = std::move(*own)})
-						  : tl::unexpected(own.error())));
+						  : std::unexpected(own.error())));
 		}
 	PassedRequest question = request_as_caller(call, "POST", "/api/v1/support/sysdump/node");
 	question.request.headers.emplace_back(sysdump_header, "1");

@@ -24,7 +24,7 @@ bool has_name_label(const MemberAnswer &answer, std::string_view name)
 
 Result<std::vector<NodeReport>> RaftPeers::collect(const Call &call, const Report &report)
 {
-	return cluster_.state().map([&](const ClusterState &state) {
+	return cluster_.state().transform([&](const ClusterState &state) {
 		PassedRequest passed = request_as_caller(call, "GET", report.path);
 		passed.request.query = report.query;
 		std::vector<NodeReport> nodes;

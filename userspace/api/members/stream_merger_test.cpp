@@ -38,7 +38,7 @@ struct Bench {
 		attempt_count++;
 		changed.notify_all();
 		if (refusal)
-			return tl::unexpected(*refusal);
+			return std::unexpected(*refusal);
 		of_b.push_back(std::make_shared<Feed>());
 		return std::make_shared<FedStream>(of_b.back());
 	}
@@ -66,7 +66,7 @@ struct Bench {
 				seen = wake_count;
 			}
 			all += stream.take();
-			if (all.find(what) != std::string::npos)
+			if (all.contains(what))
 				return all;
 			std::unique_lock lock(mutex);
 			if (!changed.wait_for(lock, std::chrono::seconds(20),
@@ -126,7 +126,7 @@ TEST_CASE("a stream with an oversized incomplete event is dropped")
 	const auto stream = bench.open();
 	const auto b = bench.subscription(0);
 	b->say(std::string(unfinished_event_bytes + 1, 'x'));
-	CHECK(bench.take_until(*stream, "gap").find('x') == std::string::npos);
+	CHECK(!bench.take_until(*stream, "gap").contains('x'));
 	b->await_release();
 }
 

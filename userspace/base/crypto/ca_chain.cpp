@@ -26,7 +26,7 @@ Result<CaCertificate> describe_ca(X509 *certificate)
 	if (X509_NAME_print_ex(subject.get(), X509_get_subject_name(certificate), 0,
 			       XN_FLAG_RFC2253 & ~static_cast<unsigned long>(ASN1_STRFLGS_ESC_MSB)) < 0)
 		return fail(ErrorKind::invalid_argument, text("certificate: subject: ", last_reason()));
-	return certificate_facts(text_of(pem.get())).map([&](const CertificateFacts &facts) {
+	return certificate_facts(text_of(pem.get())).transform([&](const CertificateFacts &facts) {
 		const EVP_PKEY *key = X509_get0_pubkey(certificate);
 		const long path_length = X509_get_pathlen(certificate);
 		return CaCertificate{

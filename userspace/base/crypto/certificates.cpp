@@ -8,9 +8,9 @@ namespace neuwerk::crypto {
 
 namespace {
 
-tl::unexpected<Error> unexpected_of(auto &result)
+std::unexpected<Error> unexpected_of(auto &result)
 {
-	return tl::unexpected(std::move(result.error()));
+	return std::unexpected(std::move(result.error()));
 }
 
 } // namespace

@@ -189,7 +189,7 @@ Result<std::string> seal_to(std::string_view public_key, std::string_view purpos
 	must(ephemeral != nullptr, "EVP_PKEY_Q_keygen");
 	auto context = encapsulate(recipient.get(), ephemeral.get(), purpose);
 	if (!context)
-		return tl::unexpected(std::move(context.error()));
+		return std::unexpected(std::move(context.error()));
 	std::string sealed = context->encapsulated +
 			     aead_seal(context->key, context->nonce, associated, secret, Cipher::aes_256_gcm);
 	wipe(context->key);
@@ -201,7 +201,7 @@ Result<std::string> open_sealed(std::string_view key_pem, std::string_view purpo
 {
 	auto read = private_key_of_pem(key_pem);
 	if (!read)
-		return tl::unexpected(std::move(read.error()));
+		return std::unexpected(std::move(read.error()));
 	if (EVP_PKEY_is_a(read->get(), "ED25519"))
 		*read = private_twin_of(read->get());
 	EVP_PKEY *key = read->get();

@@ -27,9 +27,9 @@ void free_extensions(STACK_OF(X509_EXTENSION) * extensions)
 }
 using ExtensionsPtr = std::unique_ptr<STACK_OF(X509_EXTENSION), FreeBy<free_extensions>>;
 
-tl::unexpected<Error> unexpected_of(auto &result)
+std::unexpected<Error> unexpected_of(auto &result)
 {
-	return tl::unexpected(std::move(result.error()));
+	return std::unexpected(std::move(result.error()));
 }
 
 // DER of any object by its i2d function.

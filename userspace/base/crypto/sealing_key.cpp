@@ -20,7 +20,7 @@ Result<> refuse_readable_by_others(const std::string &path)
 {
 	struct stat found;
 	if (stat(path.c_str(), &found) != 0)
-		return tl::unexpected(system_error("stat", path, errno));
+		return std::unexpected(system_error("stat", path, errno));
 	if ((found.st_mode & 077) != 0)
 		return fail(ErrorKind::forbidden,
 			    text("secret key: ", path, ": others than its owner may read it: chmod 600"));
@@ -32,7 +32,7 @@ Result<SealingKey> create_sealing_key(const std::string &path)
 	SystemFiles files;
 	const SealingKey made{local_kid, random_bytes(secret_bytes)};
 	if (auto written = write_whole(files, path, made.secret, 0600); !written)
-		return tl::unexpected(std::move(written.error()));
+		return std::unexpected(std::move(written.error()));
 	log::info(text("secret key: ", path,
 		       ": created; a file copy of the store needs this key, but `cluster backup` does not"));
 	return made;
@@ -47,9 +47,9 @@ Result<SealingKey> load_or_create_sealing_key(const std::string &path)
 	if (!secret && secret.error().kind == ErrorKind::not_found)
 		return create_sealing_key(path);
 	if (!secret)
-		return tl::unexpected(std::move(secret.error()));
+		return std::unexpected(std::move(secret.error()));
 	if (auto closed = refuse_readable_by_others(path); !closed)
-		return tl::unexpected(std::move(closed.error()));
+		return std::unexpected(std::move(closed.error()));
 	if (secret->size() != secret_bytes || holds_nothing(*secret))
 		return fail(
 			ErrorKind::corrupt,

@@ -40,7 +40,7 @@ Result<std::string> sign(std::string_view private_pkcs8, std::string_view messag
 {
 	auto key = private_key_of_der(private_pkcs8);
 	if (!key)
-		return tl::unexpected(std::move(key.error()));
+		return std::unexpected(std::move(key.error()));
 	if (!EVP_PKEY_is_a(key->get(), "ED25519"))
 		return fail(ErrorKind::invalid_argument, "signing key: it is not an Ed25519 key");
 	const MdContextPtr context(EVP_MD_CTX_new());

@@ -89,7 +89,7 @@ Result<X509Ptr> begin_certificate(Validity validity, EVP_PKEY *key)
 	     "X509_new");
 	set_serial(certificate.get());
 	if (auto set = set_validity(certificate.get(), validity); !set)
-		return tl::unexpected(std::move(set.error()));
+		return std::unexpected(std::move(set.error()));
 	return certificate;
 }
 
@@ -144,7 +144,7 @@ Result<GeneralNamesPtr> general_names_of(const std::vector<std::string> &names)
 	for (const auto &name : names) {
 		auto general = general_name_of(name);
 		if (!general)
-			return tl::unexpected(std::move(general.error()));
+			return std::unexpected(std::move(general.error()));
 		must(sk_GENERAL_NAME_push(list.get(), general->get()) > 0, "sk_GENERAL_NAME_push");
 		(void)general->release(); // the list owns it
 	}
@@ -170,10 +170,10 @@ Result<CaPair> ca_pair_of(std::string_view certificate_pem, std::string_view key
 {
 	auto certificate = certificate_of_pem(certificate_pem);
 	if (!certificate)
-		return tl::unexpected(std::move(certificate.error()));
+		return std::unexpected(std::move(certificate.error()));
 	auto key = private_key_of_pem(key_pem);
 	if (!key)
-		return tl::unexpected(std::move(key.error()));
+		return std::unexpected(std::move(key.error()));
 	if (X509_check_private_key(certificate->get(), key->get()) != 1)
 		return fail(ErrorKind::invalid_argument,
 			    text("certificate and private key: ", last_reason()));

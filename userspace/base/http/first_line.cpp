@@ -22,8 +22,7 @@ bool is_http_token_character(char letter)
 {
 	constexpr std::string_view signs = "!#$%&'*+-.^_`|~";
 	const char upper = upper_letter(letter);
-	return (upper >= 'A' && upper <= 'Z') || (upper >= '0' && upper <= '9') ||
-	       signs.find(upper) != std::string_view::npos;
+	return (upper >= 'A' && upper <= 'Z') || (upper >= '0' && upper <= '9') || signs.contains(upper);
 }
 
 FirstLine::Kind FirstLine::add(std::string_view bytes)
@@ -36,7 +35,7 @@ FirstLine::Kind FirstLine::add(std::string_view bytes)
 FirstLine::Kind FirstLine::add_letter(char letter)
 {
 	constexpr std::string_view version = "HTTP/";
-	const bool is_blank = http_white_space.find(letter) != std::string_view::npos;
+	const bool is_blank = http_white_space.contains(letter);
 	if (part_ == Part::before && is_blank)
 		return Kind::undecided;
 	if (letter == '\n')

@@ -30,7 +30,7 @@ namespace {
 constexpr std::size_t depth_limit_count = 128;
 constexpr std::size_t member_limit_count = 65'536; // of the root object
 
-tl::unexpected<Error> invalid(const std::string &detail)
+std::unexpected<Error> invalid(const std::string &detail)
 {
 	return fail(ErrorKind::invalid_argument, "invalid json: " + detail);
 }
@@ -105,7 +105,7 @@ std::string_view kind_name(const json::value &value)
 	return "a value";
 }
 
-tl::unexpected<Error> ill_typed(std::string_view key, std::string_view expected, const json::value &found)
+std::unexpected<Error> ill_typed(std::string_view key, std::string_view expected, const json::value &found)
 {
 	return invalid(text(key, ": expected ", expected, ", found ", kind_name(found)));
 }
@@ -141,7 +141,7 @@ template <typename T>
 Result<T> required(std::string_view key, Result<std::optional<T>> value)
 {
 	if (!value)
-		return tl::unexpected(value.error());
+		return std::unexpected(value.error());
 	if (!*value)
 		return invalid(text(key, ": required, but missing or null"));
 	return std::move(**value);
@@ -296,7 +296,7 @@ void Fields::refuse(std::string_view detail)
 
 Result<> Fields::result() const
 {
-	return body_.map([](const Body &) {});
+	return body_.transform([](const Body &) {});
 }
 
 } // namespace neuwerk::json_body

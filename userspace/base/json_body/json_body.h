@@ -71,7 +71,7 @@ private:
 		if (!body_)
 			return;
 		if (auto value = (*body_.*read)(key); !value)
-			body_ = tl::unexpected(value.error());
+			body_ = std::unexpected(value.error());
 		else if (std::optional present = std::move(*value))
 			into = std::move(*present); // NOLINT(bugprone-optional-value-conversion)
 	}

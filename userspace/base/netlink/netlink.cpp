@@ -109,7 +109,7 @@ Result<Socket> Socket::open(int protocol, std::uint32_t groups)
 	opened.fd_ = Fd(socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, protocol));
 	const sockaddr_nl local{.nl_family = AF_NETLINK, .nl_groups = groups};
 	if (!opened.fd_ || bind(opened.fd(), reinterpret_cast<const sockaddr *>(&local), sizeof local) != 0)
-		return tl::unexpected(system_error("netlink", "socket", errno));
+		return std::unexpected(system_error("netlink", "socket", errno));
 	return opened;
 }
 
@@ -154,12 +154,12 @@ bool Socket::drain(int limit_datagrams, const OnMessage &on_message)
 
 Result<int> ask(const Request &request, const OnMessage &on_message)
 {
-	return Socket::open().map([&](Socket socket) { return socket.ask(request, on_message); });
+	return Socket::open().transform([&](Socket socket) { return socket.ask(request, on_message); });
 }
 
 Result<int> dump_matching(const Request &request, const OnMessage &on_message, const bool &is_done)
 {
-	return Socket::open().map([&](Socket socket) {
+	return Socket::open().transform([&](Socket socket) {
 		const int on = 1;
 		(void)setsockopt(socket.fd(), SOL_NETLINK, NETLINK_GET_STRICT_CHK, &on, sizeof on);
 		return socket.ask(request, on_message, is_done);
@@ -171,7 +171,7 @@ Result<bool> change(const Request &request, std::initializer_list<int> tolerated
 {
 	const auto error = NW_TRY(ask(request));
 	if (error != 0 && std::ranges::count(tolerated, error) == 0)
-		return tl::unexpected(system_error(action, object, error));
+		return std::unexpected(system_error(action, object, error));
 	return error == 0;
 }
 

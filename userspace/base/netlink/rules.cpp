@@ -130,7 +130,7 @@ Result<std::vector<Rule>> list_rules(std::uint8_t family, std::size_t limit_coun
 	const auto error = NW_TRY(
 		dump_matching({RTM_GETRULE, NLM_F_DUMP, fib_rule_hdr{.family = family}}, parse, is_full));
 	if (error != 0 && error != EAFNOSUPPORT && error != EOPNOTSUPP)
-		return tl::unexpected(system_error("netlink", "routing rules", error));
+		return std::unexpected(system_error("netlink", "routing rules", error));
 	return rules;
 }
 

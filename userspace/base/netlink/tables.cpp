@@ -30,7 +30,7 @@ Result<std::vector<Entry>> list(const Request &request, const std::string &name,
 		if (error == 0 || error == ENODEV)
 			return entries;
 		if (error != EINTR || retries == dump_retry_limit_count)
-			return tl::unexpected(system_error("netlink", name, error));
+			return std::unexpected(system_error("netlink", name, error));
 	}
 }
 

@@ -21,7 +21,7 @@ Result<std::string> set_aside(const std::string &path, std::int64_t now_ms)
 	for (const char *part : {"-wal", "-shm", ""})
 		if (auto moved = files.rename(path + part, aside + part);
 		    !moved && moved.error().kind != ErrorKind::not_found)
-			return tl::unexpected(moved.error());
+			return std::unexpected(moved.error());
 	NW_TRY(files.sync_directory(directory_of(path)));
 	return aside;
 }

@@ -91,7 +91,7 @@ Result<> create_file(const std::string &path)
 {
 	const Fd file(open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
 	if (!file)
-		return errno == EEXIST ? Result<>() : tl::unexpected(system_error("create", path, errno));
+		return errno == EEXIST ? Result<>() : std::unexpected(system_error("create", path, errno));
 	return SystemFiles().sync_directory(directory_of(path));
 }
 
@@ -151,7 +151,7 @@ public:
 		if (code == SQLITE_OK)
 			code = sqlite3_file_control(database_, "main", SQLITE_FCNTL_FILE_POINTER, &file);
 		if (code != SQLITE_OK)
-			return tl::unexpected(error_of(database_, code, "open", options.path));
+			return std::unexpected(error_of(database_, code, "open", options.path));
 		if (!file->pMethods || file->pMethods->iVersion < 2 ||
 		    (options.read_only && !is_in_wal_mode(*file)))
 			return {};
@@ -197,10 +197,10 @@ Result<bool> exists(const Options &options)
 	const int code =
 		vfs ? vfs->xAccess(vfs, options.path.c_str(), SQLITE_ACCESS_READWRITE, &found) : SQLITE_ERROR;
 	if (code != SQLITE_OK)
-		return tl::unexpected(error_of(nullptr, code, "look for", options.path));
+		return std::unexpected(error_of(nullptr, code, "look for", options.path));
 	// READWRITE and not EXISTS: SQLite takes an empty file for an absent one there. Root passes both.
 	if (!found && vfs->xAccess(vfs, options.path.c_str(), SQLITE_ACCESS_EXISTS, &found) != SQLITE_OK)
-		return tl::unexpected(error_of(nullptr, SQLITE_IOERR, "look for", options.path));
+		return std::unexpected(error_of(nullptr, SQLITE_IOERR, "look for", options.path));
 	return found != 0;
 }
 
@@ -211,7 +211,7 @@ Result<> rewrite_wal(const Options &options)
 	int found = 0;
 	int code = vfs ? vfs->xAccess(vfs, path.c_str(), SQLITE_ACCESS_EXISTS, &found) : SQLITE_ERROR;
 	if (code != SQLITE_OK)
-		return tl::unexpected(error_of(nullptr, code, "look for", path));
+		return std::unexpected(error_of(nullptr, code, "look for", path));
 	if (!found)
 		return {};
 	// A VFS takes only names that SQLite has made.
@@ -227,7 +227,7 @@ Result<> rewrite_wal(const Options &options)
 		file->pMethods->xClose(file);
 	sqlite3_free_filename(name);
 	if (code != SQLITE_OK)
-		return tl::unexpected(error_of(nullptr, code, "write again", path));
+		return std::unexpected(error_of(nullptr, code, "write again", path));
 	return {};
 }
 
@@ -271,7 +271,7 @@ Result<bool> Statement::step()
 	sqlite3 *database = sqlite3_db_handle(raw);
 	Error error = error_of(database, code, sqlite3_sql(raw), path_of(database));
 	sqlite3_reset(raw);
-	return tl::unexpected(std::move(error));
+	return std::unexpected(std::move(error));
 }
 
 Result<> Statement::run()
@@ -279,7 +279,7 @@ Result<> Statement::run()
 	for (;;) {
 		const auto row = step();
 		if (!row)
-			return tl::unexpected(row.error());
+			return std::unexpected(row.error());
 		if (!*row)
 			return {};
 	}
@@ -321,7 +321,7 @@ Result<Database> Database::open(const Options &options)
 {
 	if (options.vfs.empty() && !options.read_only)
 		if (auto created = create_file(options.path); !created)
-			return tl::unexpected(created.error());
+			return std::unexpected(created.error());
 	auto database = open_over(options, options.vfs);
 	if (!database && database.error().kind == ErrorKind::resource_exhausted && options.vfs.empty())
 		database = open_over(options, vfs_without_index_file);
@@ -340,12 +340,12 @@ Result<Database> Database::open_over(const Options &options, const std::string &
 	database.path_ = options.path;
 	database.vfs_ = options.vfs;
 	if (code != SQLITE_OK)
-		return tl::unexpected(error_of(raw, code, "open", options.path));
+		return std::unexpected(error_of(raw, code, "open", options.path));
 	sqlite3_busy_timeout(raw, options.exclusive ? exclusive_timeout_ms : busy_timeout_ms);
 	IndexReservation index;
 	if (vfs.empty() && !options.exclusive)
 		if (auto made = index.make(options, flags); !made)
-			return tl::unexpected(made.error());
+			return std::unexpected(made.error());
 	sqlite3_db_config(raw, SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);
 	sqlite3_db_config(raw, SQLITE_DBCONFIG_TRUSTED_SCHEMA, 0, nullptr);
 	std::string settings = "PRAGMA cell_size_check = ON; PRAGMA temp_store = MEMORY;";
@@ -357,13 +357,13 @@ Result<Database> Database::open_over(const Options &options, const std::string &
 			     "; PRAGMA synchronous = ", synchronous(options.durability),
 			     "; PRAGMA wal_autocheckpoint = ", options.auto_checkpoint_pages, ";");
 	if (auto set = database.execute(settings); !set)
-		return tl::unexpected(set.error());
+		return std::unexpected(set.error());
 	if (!options.read_only) {
 		// SQLite does not call it an error when it has to stay with a rollback journal.
 		auto mode = database.prepare("PRAGMA journal_mode");
-		const auto row = mode ? mode->step() : tl::unexpected(mode.error());
+		const auto row = mode ? mode->step() : std::unexpected(mode.error());
 		if (!row)
-			return tl::unexpected(row.error());
+			return std::unexpected(row.error());
 		if (mode->bytes(0) != "wal")
 			return fail(ErrorKind::internal, text("open: ", options.path, ": no WAL mode here"));
 	}
@@ -380,7 +380,7 @@ Result<> Database::execute(std::string_view sql)
 	const std::string terminated(sql);
 	const int code = sqlite3_exec(database_.get(), terminated.c_str(), nullptr, nullptr, nullptr);
 	if (code != SQLITE_OK)
-		return tl::unexpected(error_of(database_.get(), code, sql, path_));
+		return std::unexpected(error_of(database_.get(), code, sql, path_));
 	return {};
 }
 
@@ -390,7 +390,7 @@ Result<Statement> Database::prepare(std::string_view sql)
 	const int code = sqlite3_prepare_v3(database_.get(), sql.data(), static_cast<int>(sql.size()),
 					    SQLITE_PREPARE_PERSISTENT, &raw, nullptr);
 	if (code != SQLITE_OK)
-		return tl::unexpected(error_of(database_.get(), code, sql, path_));
+		return std::unexpected(error_of(database_.get(), code, sql, path_));
 	Statement statement;
 	statement.statement_.reset(raw);
 	return statement;
@@ -425,7 +425,7 @@ Result<> Database::checkpoint()
 	const int code = sqlite3_wal_checkpoint_v2(database_.get(), "main", SQLITE_CHECKPOINT_PASSIVE,
 						   nullptr, nullptr);
 	if (code != SQLITE_OK && code != SQLITE_BUSY) // busy: another connection does it right now
-		return tl::unexpected(error_of(database_.get(), code, "checkpoint", path_));
+		return std::unexpected(error_of(database_.get(), code, "checkpoint", path_));
 	if (wal_pages_)
 		*wal_pages_ = 0;
 	return {};
@@ -460,10 +460,10 @@ Result<> Database::check()
 {
 	auto query = prepare("PRAGMA quick_check(1)");
 	if (!query)
-		return tl::unexpected(query.error());
+		return std::unexpected(query.error());
 	const auto row = query->step();
 	if (!row)
-		return tl::unexpected(row.error());
+		return std::unexpected(row.error());
 	const std::string_view finding = *row ? query->bytes(0) : "no answer";
 	if (finding != "ok")
 		return fail(ErrorKind::corrupt, text("quick_check: ", path_, ": ", finding));
@@ -475,20 +475,20 @@ Result<> Database::backup_to(const std::string &path)
 	Options options{.path = path, .vfs = vfs_};
 	const auto there = exists(options);
 	if (!there)
-		return tl::unexpected(there.error());
+		return std::unexpected(there.error());
 	if (*there)
 		return fail(ErrorKind::conflict, text("back up: ", path, ": the file exists"));
 	auto copy = open(options);
 	if (!copy)
-		return tl::unexpected(copy.error());
+		return std::unexpected(copy.error());
 	sqlite3 *target = copy->database_.get();
 	sqlite3_backup *backup = sqlite3_backup_init(target, "main", database_.get(), "main");
 	if (!backup)
-		return tl::unexpected(error_of(target, sqlite3_extended_errcode(target), "back up", path));
+		return std::unexpected(error_of(target, sqlite3_extended_errcode(target), "back up", path));
 	const int copied = sqlite3_backup_step(backup, -1);
 	const int finished = sqlite3_backup_finish(backup);
 	if (copied != SQLITE_DONE)
-		return tl::unexpected(
+		return std::unexpected(
 			error_of(target, finished != SQLITE_OK ? finished : copied, "back up", path));
 	// One file that can be carried away, without a WAL beside it.
 	return copy->execute("PRAGMA journal_mode = DELETE");
@@ -497,7 +497,7 @@ Result<> Database::backup_to(const std::string &path)
 Result<Database> Database::open_settled(const Options &options)
 {
 	if (auto settled = rewrite_wal(options); !settled)
-		return tl::unexpected(settled.error());
+		return std::unexpected(settled.error());
 	return open(options);
 }
 
@@ -506,7 +506,7 @@ Result<> Database::prepare_all(std::initializer_list<Prepared> statements)
 	for (const auto &[into, sql] : statements) {
 		auto statement = prepare(sql);
 		if (!statement)
-			return tl::unexpected(statement.error());
+			return std::unexpected(statement.error());
 		into = std::move(*statement);
 	}
 	return {};
@@ -542,10 +542,10 @@ Result<std::int64_t> Database::pragma(std::string_view name)
 {
 	auto query = prepare(text("PRAGMA ", name));
 	if (!query)
-		return tl::unexpected(query.error());
+		return std::unexpected(query.error());
 	const auto row = query->step();
 	if (!row)
-		return tl::unexpected(row.error());
+		return std::unexpected(row.error());
 	return *row ? query->integer(0) : 0;
 }
 

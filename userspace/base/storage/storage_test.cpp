@@ -28,7 +28,7 @@ Database open_table(const Options &options)
 Result<> insert(Database &database, std::int64_t key, std::string_view value)
 {
 	auto statement = database.prepare("INSERT INTO t VALUES(?1, ?2)");
-	return statement ? statement->bind(1, key).bind(2, value).run() : tl::unexpected(statement.error());
+	return statement ? statement->bind(1, key).bind(2, value).run() : std::unexpected(statement.error());
 }
 
 std::int64_t count(Database &database)
@@ -130,7 +130,7 @@ TEST_CASE("damage inside a page is found by check")
 	file.close();
 
 	auto database = Database::open({.path = path});
-	const auto found = database ? database->check() : tl::unexpected(database.error());
+	const auto found = database ? database->check() : std::unexpected(database.error());
 	REQUIRE_FALSE(found);
 	CHECK(found.error().kind == ErrorKind::corrupt);
 	CHECK(found.error().what.find(path) != std::string::npos);

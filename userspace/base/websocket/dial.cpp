@@ -88,7 +88,7 @@ struct Dialling : std::enable_shared_from_this<Dialling> {
 Result<Fd> dial(boost::asio::io_context &io, const Tcp::endpoint &server, const std::string &host,
 		const std::string &target)
 {
-	return socket_pair().map([&](std::pair<Fd, Fd> &&ends) {
+	return socket_pair().transform([&](std::pair<Fd, Fd> &&ends) {
 		const auto dialling = std::make_shared<Dialling>(io, std::move(ends.first));
 		boost::system::error_code is_name;
 		const bool is_ipv6 = boost::asio::ip::make_address(host, is_name).is_v6();
@@ -106,7 +106,7 @@ Result<std::pair<Fd, Fd>> socket_pair()
 {
 	std::array<int, 2> ends{};
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0)
-		return tl::unexpected(system_error("socketpair", "tunnel", errno));
+		return std::unexpected(system_error("socketpair", "tunnel", errno));
 	return std::pair(Fd(ends[0]), Fd(ends[1]));
 }
 

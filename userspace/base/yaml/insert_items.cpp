@@ -16,7 +16,7 @@ using Items = std::vector<std::string>;
 class TextEditor {
 public:
 	explicit TextEditor(std::string_view original)
-	    : newline_(original.find("\r\n") == std::string_view::npos ? "\n" : "\r\n"),
+	    : newline_(!original.contains("\r\n") ? "\n" : "\r\n"),
 	      text_(text(original, original.ends_with('\n') ? "" : newline_)), parser_(text_)
 	{
 		for (std::size_t at = 0; at < text_.size(); at = text_.find('\n', at) + 1)

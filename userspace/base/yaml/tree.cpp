@@ -81,7 +81,7 @@ private:
 		const Composed &anchored = found->second;
 		if (!anchored.value)
 			return refuse(event.mark, "an alias refers to the value that it is part of");
-		return charge(event.mark, anchored.value_count, depth + anchored.height).map([&] {
+		return charge(event.mark, anchored.value_count, depth + anchored.height).transform([&] {
 			return anchored;
 		});
 	}
@@ -96,7 +96,7 @@ private:
 		return {};
 	}
 
-	[[nodiscard]] tl::unexpected<Error> refuse(Mark mark, std::string_view what) const
+	[[nodiscard]] std::unexpected<Error> refuse(Mark mark, std::string_view what) const
 	{
 		return fail(ErrorKind::invalid_argument, text(parser_.place(mark), ": ", what));
 	}
@@ -133,7 +133,7 @@ Result<Tree> read_tree(std::string_view text)
 		return Tree{std::make_shared<Value>()};
 	const auto first = NW_TRY(parser.next());
 	const auto root = NW_TRY(Composer(parser).compose(first, 0));
-	return parser.next().map([&](const Event &after) {
+	return parser.next().transform([&](const Event &after) {
 		return Tree{root.value, after.type == Event::Type::document};
 	});
 }

@@ -96,8 +96,7 @@ TEST_CASE("a syntax error names the line and the byte column of the original tex
 {
 	CHECK(outcome_of("a: 1\nb: [::1, é, @]\n").starts_with("line 2, column 14: found character"));
 	CHECK(outcome_of("a: [1, 2").starts_with("line 1, column 9: did not find expected ',' or ']' at"));
-	CHECK(outcome_of("a: [1,\n  2\nb: 3\n").find("(while parsing a flow sequence from line 1)") !=
-	      std::string::npos);
+	CHECK(outcome_of("a: [1,\n  2\nb: 3\n").contains("(while parsing a flow sequence from line 1)"));
 	CHECK(outcome_of("a: *b") == "line 1, column 4: an alias refers to an anchor that is not defined");
 	CHECK(outcome_of("a: &b [*b]") ==
 	      "line 1, column 8: an alias refers to the value that it is part of");

@@ -37,12 +37,12 @@ Checked<std::string> unpack_part(std::string_view name, const std::string &part,
 
 } // namespace
 
-tl::unexpected<v1::BundleRefusal> refusal(std::string_view code, std::string detail)
+std::unexpected<v1::BundleRefusal> refusal(std::string_view code, std::string detail)
 {
 	v1::BundleRefusal made;
 	made.set_code(std::string(code));
 	made.set_detail(std::move(detail));
-	return tl::unexpected(std::move(made));
+	return std::unexpected(std::move(made));
 }
 
 std::string describe(const v1::BundleRefusal &refusal)

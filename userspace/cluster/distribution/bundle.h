@@ -29,8 +29,8 @@ inline constexpr std::array all = {bad_signature,    unknown_key, unknown_format
 } // namespace code
 
 template <typename Value = void>
-using Checked = tl::expected<Value, v1::BundleRefusal>;
-[[nodiscard]] tl::unexpected<v1::BundleRefusal> refusal(std::string_view code, std::string detail);
+using Checked = std::expected<Value, v1::BundleRefusal>;
+[[nodiscard]] std::unexpected<v1::BundleRefusal> refusal(std::string_view code, std::string detail);
 [[nodiscard]] std::string describe(const v1::BundleRefusal &refusal); // "code: detail"
 
 [[nodiscard]] std::uint64_t hash_of(std::string_view bytes); // XXH64, seed 0

@@ -100,7 +100,7 @@ Result<std::string> BundleCache::signing_key() const
 	const auto written = files_.read(directory_ + key_file);
 	if (!written)
 		return written.error().kind == ErrorKind::not_found ? std::string() : written;
-	return crypto::from_base64(trimmed(*written)).map_error([&](const Error &) {
+	return crypto::from_base64(trimmed(*written)).transform_error([&](const Error &) {
 		return Error{ErrorKind::corrupt, text(directory_, key_file, " is not base64")};
 	});
 }

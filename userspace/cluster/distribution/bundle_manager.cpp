@@ -11,11 +11,11 @@ namespace {
 
 constexpr std::string_view key_changes_file = "key_changes";
 
-tl::unexpected<v1::BundleRefusal> not_confirmed(const v1::Release &release)
+std::unexpected<v1::BundleRefusal> not_confirmed(const v1::Release &release)
 {
 	auto refused = refusal(code::not_loadable,
 			       text("revision ", release.version(), " was not confirmed in time"));
-	*refused.value().mutable_release() = release;
+	*refused.error().mutable_release() = release;
 	return refused;
 }
 
@@ -35,8 +35,11 @@ void BundleManager::restore(const Enforce &enforce, std::int64_t now_ms)
 		key_ = follow_key_changes(configured_key_, key_changes_);
 	else
 		key_ = cache_.signing_key()
-			       .or_else([&](const Error &error) { note(error.what); })
-			       .value_or("");
+			       .or_else([&](const Error &error) -> Result<std::string> {
+				       note(error.what);
+				       return "";
+			       })
+			       .value();
 	for (int age = 0; age <= BundleCache::history_count && !active_; age++) {
 		auto wire = cache_.load(age);
 		if (const auto cached = verify_bundle(wire.value_or(v1::SignedBundle()), key_);
@@ -65,7 +68,7 @@ std::optional<v1::BundleRefusal> BundleManager::roll_back_unconfirmed(const Enfo
 {
 	if (!timer_.expire_if_due(active_.get(), now_ms))
 		return {};
-	v1::BundleRefusal refused = not_confirmed(active_->manifest.release()).value();
+	v1::BundleRefusal refused = not_confirmed(active_->manifest.release()).error();
 	if (!timer_.fallback().has_bundle()) {
 		if (enforce({}, {}))
 			active_ = stable_ = nullptr;
@@ -98,12 +101,12 @@ Checked<> BundleManager::restore_one(const v1::SignedBundle &wire, const Enforce
 			if (auto verified = verify_bundle(wire, key))
 				bundle = std::move(verified);
 	if (!bundle)
-		return tl::unexpected(bundle.error());
+		return std::unexpected(bundle.error());
 	if (!is_former && order(bundle->manifest.release(), floor_) > 0)
 		floor_ = bundle->manifest.release();
 	if (!bundle->wire.compiled().empty() && !unpack_bundle(*bundle))
 		bundle->wire.clear_compiled(); // the document is enough
-	return activate(std::move(*bundle), enforce).map([&] { has_former_signature_ = is_former; });
+	return activate(std::move(*bundle), enforce).transform([&] { has_former_signature_ = is_former; });
 }
 
 Checked<> BundleManager::check_age(const v1::Manifest &manifest, std::int64_t now_ms) const

@@ -19,7 +19,7 @@ Result<> ConfirmTimer::save(BundleCache &cache)
 {
 	if (is_saved_)
 		return {};
-	return cache.write_file(fallback_file, fallback_.SerializeAsString()).map([this] {
+	return cache.write_file(fallback_file, fallback_.SerializeAsString()).transform([this] {
 		is_saved_ = true;
 	});
 }

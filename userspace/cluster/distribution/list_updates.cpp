@@ -19,7 +19,7 @@ std::size_t hash_of_part(const sets::Part &part)
 	return std::hash<std::string_view>()(part.digest());
 }
 
-tl::unexpected<Error> not_authentic(std::string_view why)
+std::unexpected<Error> not_authentic(std::string_view why)
 {
 	return fail(ErrorKind::corrupt, text("an update of feeds or Kubernetes members was refused: ", why));
 }
@@ -56,7 +56,7 @@ Result<SignedLists> sign_lists(sets::ListKind kind, sets::Lists lists, std::int6
 	manifest.set_digest(sets::digest_of(lists));
 	manifest.set_created_ms(now_ms);
 	const std::string bytes = manifest.SerializeAsString();
-	return crypto::sign(private_key, text(lists_context, bytes)).map([&](std::string &&signature) {
+	return crypto::sign(private_key, text(lists_context, bytes)).transform([&](std::string &&signature) {
 		return SignedLists{kind,  std::move(lists),    manifest.digest(), now_ms,
 				   bytes, std::move(signature)};
 	});

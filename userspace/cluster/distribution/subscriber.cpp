@@ -43,7 +43,7 @@ Subscriber::Subscriber(Dependencies deps)
 Enforce Subscriber::metered()
 {
 	return [this](const v1::Manifest &manifest, const Content &content) {
-		return deps_.enforce(manifest, content).map([&] {
+		return deps_.enforce(manifest, content).transform([&] {
 			active_since_ = deps_.clock.now();
 			denials_.changed(active_since_, deps_.vitals().traffic, manifest);
 			is_baseline_saved_ = false;
@@ -396,8 +396,9 @@ void Subscriber::take(v1::SignedBundle wire)
 	deferred_.reset();
 	status_.deferral.clear();
 	const auto enforce = [this](const v1::Manifest &manifest, const Content &content) {
-		return metered()(manifest, content).or_else([this](const Error &error) {
+		return metered()(manifest, content).transform_error([this](const Error &error) {
 			status_.deferral = error.kind == ErrorKind::not_found ? error.what : "";
+			return error;
 		});
 	};
 	const std::string former_key = deps_.keeper.key();
@@ -439,7 +440,7 @@ void Subscriber::save()
 	if (written && !is_baseline_saved_)
 		written = deps_.keeper.cache()
 				  .write_file(baseline_file, denials_.baseline().SerializeAsString())
-				  .map([this] { is_baseline_saved_ = true; });
+				  .transform([this] { is_baseline_saved_ = true; });
 	deps_.keeper.save(deps_.now_ms());
 	const std::string &error = deps_.keeper.cache_error();
 	status_.report.set_cache_error(clipped(written || !error.empty() ? error : written.error().what));

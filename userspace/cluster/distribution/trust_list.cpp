@@ -27,7 +27,7 @@ Result<v1::SignedTrustList> sign_trust_list(const v1::TrustList &list, std::stri
 	v1::SignedTrustList wire;
 	wire.set_list(list.SerializeAsString());
 	return crypto::sign(private_key, text(trust_context, wire.list()))
-		.map([&](const std::string &signature) {
+		.transform([&](const std::string &signature) {
 			wire.set_signature(signature);
 			return wire;
 		});

@@ -71,7 +71,7 @@ struct TestCluster {
 			.is_leader = [this] { return is_leader; },
 			.forward =
 				[](const JoinRequest &, const std::string &) {
-					return JoinAnswer(tl::unexpected(
+					return JoinAnswer(std::unexpected(
 						JoinRefusal{JoinStatus::unavailable, "no leader"}));
 				},
 			.is_alive =

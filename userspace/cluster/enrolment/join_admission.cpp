@@ -9,9 +9,9 @@ namespace neuwerk::cluster {
 
 namespace {
 
-tl::unexpected<JoinRefusal> refuse(JoinStatus status, std::string what)
+std::unexpected<JoinRefusal> refuse(JoinStatus status, std::string what)
 {
-	return tl::unexpected(JoinRefusal{status, std::move(what)});
+	return std::unexpected(JoinRefusal{status, std::move(what)});
 }
 
 bool is_control_plane(const NodeRecord &node)
@@ -19,8 +19,8 @@ bool is_control_plane(const NodeRecord &node)
 	return node.role == Role::voter && node.status != NodeStatus::removed;
 }
 
-tl::expected<Admission, JoinRefusal> admit_again(const Applicant &applicant, const NodeRecord &known,
-						 const std::function<bool(const NodeRecord &)> &is_alive)
+std::expected<Admission, JoinRefusal> admit_again(const Applicant &applicant, const NodeRecord &known,
+						  const std::function<bool(const NodeRecord &)> &is_alive)
 {
 	const bool is_retry = known.instance_id == applicant.instance_id;
 	const bool is_same_key = known.public_key == applicant.public_key;
@@ -80,7 +80,7 @@ JoinRefusal refusal_of_retired(const Applicant &applicant, const std::vector<Nod
 		text("node ", applicant.node_id, " has joined anew since, as raft id ", known->raft_id)};
 }
 
-tl::expected<std::vector<std::uint64_t>, JoinRefusal>
+std::expected<std::vector<std::uint64_t>, JoinRefusal>
 predecessors_of(const Applicant &applicant, const std::vector<NodeRecord> &nodes,
 		const std::function<bool(const NodeRecord &)> &is_alive)
 {
@@ -99,8 +99,8 @@ predecessors_of(const Applicant &applicant, const std::vector<NodeRecord> &nodes
 	return raft_ids;
 }
 
-tl::expected<Admission, JoinRefusal> admit(const Applicant &applicant, const std::vector<NodeRecord> &nodes,
-					   const std::function<bool(const NodeRecord &)> &is_alive)
+std::expected<Admission, JoinRefusal> admit(const Applicant &applicant, const std::vector<NodeRecord> &nodes,
+					    const std::function<bool(const NodeRecord &)> &is_alive)
 {
 	for (const auto &node : nodes)
 		if (node.raft_id == applicant.raft_id && node.node_id != applicant.node_id)
@@ -112,7 +112,7 @@ tl::expected<Admission, JoinRefusal> admit(const Applicant &applicant, const std
 	Admission admission{NodeStatus::pending, {}, false, std::nullopt};
 	if (known != nodes.end()) {
 		if (known->status == NodeStatus::removed)
-			return tl::unexpected(refusal_of_removed(known->node_id, nodes));
+			return std::unexpected(refusal_of_removed(known->node_id, nodes));
 		admission = NW_TRY(admit_again(applicant, *known, is_alive));
 	}
 	if (applicant.role != Role::voter) {

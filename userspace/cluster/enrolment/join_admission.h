@@ -31,7 +31,7 @@ struct Admission {
 // A machine that lost its disk returns with a new identity at its old address. This returns the raft ids of
 // the nodes recorded at that address, and the ids that they replaced. It fails if one of them is alive,
 // because two machines then share an address.
-[[nodiscard]] tl::expected<std::vector<std::uint64_t>, JoinRefusal>
+[[nodiscard]] std::expected<std::vector<std::uint64_t>, JoinRefusal>
 predecessors_of(const Applicant &applicant, const std::vector<NodeRecord> &nodes,
 		const std::function<bool(const NodeRecord &)> &is_alive);
 
@@ -42,7 +42,7 @@ predecessors_of(const Applicant &applicant, const std::vector<NodeRecord> &nodes
 [[nodiscard]] JoinRefusal refusal_of_retired(const Applicant &applicant,
 					     const std::vector<NodeRecord> &nodes);
 
-[[nodiscard]] tl::expected<Admission, JoinRefusal>
+[[nodiscard]] std::expected<Admission, JoinRefusal>
 admit(const Applicant &applicant, const std::vector<NodeRecord> &nodes,
       const std::function<bool(const NodeRecord &)> &is_alive);
 

@@ -110,7 +110,7 @@ TEST_CASE("a machine that lost its key rejoins at its own address, unless the no
 	cluster.activate(after.node_id);
 	const auto elsewhere = cluster.join(after);
 	REQUIRE_FALSE(elsewhere);
-	CHECK(elsewhere.error().what.find("let it join at that address") != std::string::npos);
+	CHECK(elsewhere.error().what.contains("let it join at that address"));
 }
 
 TEST_CASE(

@@ -14,7 +14,7 @@ namespace {
 
 JoinAnswer refusal(JoinStatus status, std::string what = "refused")
 {
-	return tl::unexpected(JoinRefusal{status, std::move(what)});
+	return std::unexpected(JoinRefusal{status, std::move(what)});
 }
 
 // Provides scripted seeds, and a clock that advances while the joiner waits.

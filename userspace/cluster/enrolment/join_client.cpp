@@ -39,7 +39,7 @@ JoinAnswer call_join(const std::string &address, const JoinRequest &request)
 	const auto channel =
 		grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments);
 	if (!is_connected(*channel, std::chrono::system_clock::now() + join_connect_timeout))
-		return tl::unexpected(
+		return std::unexpected(
 			JoinRefusal{JoinStatus::unavailable, text("no connection to ", address, " within ",
 								  join_connect_timeout.count(), " ms")});
 	grpc::ClientContext context;
@@ -60,7 +60,7 @@ JoinAnswer forward_join(const std::shared_ptr<grpc::ChannelInterface> &leader, c
 	v1::JoinReply reply;
 	const auto status = v1::JoinForwarding::NewStub(leader)->Forward(&context, forwarded, &reply);
 	if (context.GetServerTrailingMetadata().contains(forwarder_refused_trailer))
-		return tl::unexpected(
+		return std::unexpected(
 			JoinRefusal{JoinStatus::unavailable,
 				    text("the cluster refuses this seed: ", status.error_message())});
 	return answer_of(status, reply);

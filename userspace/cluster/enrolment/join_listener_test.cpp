@@ -65,7 +65,7 @@ TEST_CASE("every status of a refusal arrives as it was sent")
 	      JoinStatus::unavailable, JoinStatus::internal}) {
 		const auto listener =
 			JoinListener::open("127.0.0.1:0", [status](const JoinRequest &, const std::string &) {
-				return JoinAnswer(tl::unexpected(JoinRefusal{status, "the reason"}));
+				return JoinAnswer(std::unexpected(JoinRefusal{status, "the reason"}));
 			});
 		REQUIRE(listener);
 		const auto answer = call_join(text("127.0.0.1:", (*listener)->port()), {});
@@ -85,7 +85,7 @@ TEST_CASE("an address without a listener is unavailable")
 	const auto answer = call_join(address, {});
 	REQUIRE_FALSE(answer);
 	CHECK(answer.error().status == JoinStatus::unavailable);
-	CHECK(answer.error().what.find(address) != std::string::npos);
+	CHECK(answer.error().what.contains(address));
 }
 
 TEST_CASE("nothing but Join answers on the join listener, and no message beyond the limit is read")
@@ -111,7 +111,7 @@ TEST_CASE("a port in use is an error that names it")
 	const auto second = JoinListener::open(first.address(), nullptr);
 	REQUIRE_FALSE(second);
 	CHECK(second.error().kind == ErrorKind::unavailable);
-	CHECK(second.error().what.find(first.address()) != std::string::npos);
+	CHECK(second.error().what.contains(first.address()));
 }
 
 TEST_CASE("a follower's request reaches the leader with the joiner's address, if the follower may")

@@ -82,8 +82,8 @@ JoinAnswer answer_of(const grpc::Status &status, const v1::JoinReply &message)
 				 message.response_hmac(), message.server_x25519()};
 	for (const auto &[ours, code] : codes)
 		if (code == status.error_code())
-			return tl::unexpected(JoinRefusal{ours, status.error_message()});
-	return tl::unexpected(JoinRefusal{JoinStatus::internal, status.error_message()});
+			return std::unexpected(JoinRefusal{ours, status.error_message()});
+	return std::unexpected(JoinRefusal{JoinStatus::internal, status.error_message()});
 }
 
 } // namespace neuwerk::cluster

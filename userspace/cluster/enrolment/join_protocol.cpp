@@ -21,7 +21,7 @@ constexpr std::size_t key_bytes = 32;
 constexpr std::size_t payload_nonce_bytes = 12;
 constexpr std::size_t endpoint_limit_bytes = 300; // a host name, brackets, a colon and a port
 
-tl::unexpected<Error> wrong(std::string_view field, std::string_view why)
+std::unexpected<Error> wrong(std::string_view field, std::string_view why)
 {
 	return fail(ErrorKind::invalid_argument, text("join request: ", field, ": ", why));
 }

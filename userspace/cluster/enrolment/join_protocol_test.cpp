@@ -76,7 +76,7 @@ TEST_CASE("the joiner opens its answer with the token and its ephemeral key")
 	const auto opened = open_reply(exchange.request, token, exchange.client.private_key, exchange.reply);
 	REQUIRE(opened);
 	CHECK(encode(*opened) == encode(payload));
-	CHECK(exchange.reply.encrypted_payload.find("certificate") == std::string::npos);
+	CHECK(!exchange.reply.encrypted_payload.contains("certificate"));
 }
 
 TEST_CASE("a recording of request and answer does not open with the token alone: forward secrecy")

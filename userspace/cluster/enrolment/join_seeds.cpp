@@ -20,7 +20,7 @@ bool is_service(std::string_view name)
 std::string with_port(const std::string &seed)
 {
 	const bool is_bracketed = seed.ends_with(']');
-	const bool has_port = !is_bracketed && seed.find(':') != std::string::npos;
+	const bool has_port = !is_bracketed && seed.contains(':');
 	return has_port ? seed : text(seed, ':', default_join_port);
 }
 
@@ -71,7 +71,7 @@ Result<std::vector<std::string>> unfold_seeds(const std::vector<std::string> &co
 			add(address_of(target));
 	}
 	if (seeds.empty() && failure)
-		return tl::unexpected(std::move(*failure));
+		return std::unexpected(std::move(*failure));
 	return seeds;
 }
 

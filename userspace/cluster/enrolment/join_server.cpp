@@ -21,13 +21,13 @@ constexpr std::size_t shown_limit_bytes = 300;
 constexpr std::string_view not_accepted =
 	"the bootstrap token is not accepted: unknown, not valid now, or not the same at both ends";
 
-tl::unexpected<JoinRefusal> refuse(JoinStatus status, std::string what)
+std::unexpected<JoinRefusal> refuse(JoinStatus status, std::string what)
 {
-	return tl::unexpected(JoinRefusal{status, std::move(what)});
+	return std::unexpected(JoinRefusal{status, std::move(what)});
 }
 
 // Converts a server-side error. The joiner may retry if the error can be temporary.
-tl::unexpected<JoinRefusal> refuse_for(const Error &error)
+std::unexpected<JoinRefusal> refuse_for(const Error &error)
 {
 	const bool may_pass = error.kind == ErrorKind::unavailable || error.kind == ErrorKind::conflict ||
 			      error.kind == ErrorKind::resource_exhausted;
@@ -59,7 +59,7 @@ std::int64_t monotonic_ms(Instant instant)
 } // namespace
 
 struct JoinServer::State {
-	using Walk = tl::expected<void, JoinRefusal>;
+	using Walk = std::expected<void, JoinRefusal>;
 
 	// The state of one request, which the steps fill in.
 	struct JoinContext {
@@ -256,7 +256,7 @@ struct JoinServer::State {
 		if (!retired)
 			return refuse_for(retired.error());
 		if (*retired)
-			return tl::unexpected(refusal_of_retired(context.applicant, context.nodes));
+			return std::unexpected(refusal_of_retired(context.applicant, context.nodes));
 		context.admission = NW_TRY(admit(context.applicant, context.nodes, with.is_alive));
 		return check_limited_token(context);
 	}

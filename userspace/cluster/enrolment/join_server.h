@@ -45,7 +45,7 @@ struct JoinRefusal {
 	JoinStatus status;
 	std::string what; // for the joiner: nothing that helps to guess a token
 };
-using JoinAnswer = tl::expected<JoinReply, JoinRefusal>;
+using JoinAnswer = std::expected<JoinReply, JoinRefusal>;
 
 inline constexpr std::int64_t clock_window_ms = 300'000;
 inline constexpr std::size_t store_node_limit_count = 15; // active and pending voters

@@ -244,7 +244,7 @@ TEST_CASE("a request of another version is a failed precondition that names the 
 	const auto answer = cluster.server->answer(resigned(request), "192.0.2.2", cluster.now);
 	REQUIRE_FALSE(answer);
 	CHECK(answer.error().status == JoinStatus::failed_precondition);
-	CHECK(answer.error().what.find("speaks version 2") != std::string::npos);
+	CHECK(answer.error().what.contains("speaks version 2"));
 }
 
 TEST_CASE("a node below the cluster's feature level may not join")
@@ -275,7 +275,7 @@ TEST_CASE("clocks may differ by five minutes; a clock that was never set is not 
 		const auto answer = with_timestamp(test_now_ms + off_ms);
 		REQUIRE_FALSE(answer);
 		CHECK(answer.error().status == JoinStatus::failed_precondition);
-		CHECK(answer.error().what.find("clocks differ by") != std::string::npos);
+		CHECK(answer.error().what.contains("clocks differ by"));
 	}
 	CHECK(with_timestamp(1'000));
 	cluster.now.unix_ms = 2'000;
@@ -406,7 +406,7 @@ TEST_CASE("a node id that is alive elsewhere is refused, whatever key comes with
 	const auto answer = cluster.join(clone);
 	REQUIRE_FALSE(answer);
 	CHECK(answer.error().status == JoinStatus::already_exists);
-	CHECK(answer.error().what.find("192.0.2.2:9600") != std::string::npos);
+	CHECK(answer.error().what.contains("192.0.2.2:9600"));
 	CHECK(cluster.events.back().kind == JoinEvent::Kind::duplicate_node_id);
 	CHECK(cluster.events.back().endpoint == "192.0.2.3:9600");
 	CHECK(to_json(cluster.node(original.node_id)) == before);
@@ -499,7 +499,7 @@ TEST_CASE("a removed node does not come back under its old identity")
 		const auto answer = cluster.join(*again);
 		REQUIRE_FALSE(answer);
 		CHECK(answer.error().status == JoinStatus::permission_denied);
-		CHECK(answer.error().what.find("reset-identity") != std::string::npos);
+		CHECK(answer.error().what.contains("reset-identity"));
 	}
 }
 
@@ -581,7 +581,7 @@ TEST_CASE("a node whose token file is unusable says so without its details")
 		server.answer(cluster.attempt(cluster.joiner()).request(), "192.0.2.2", cluster.now);
 	REQUIRE_FALSE(answer);
 	CHECK(answer.error().status == JoinStatus::failed_precondition);
-	CHECK(answer.error().what.find("/etc/x") == std::string::npos);
+	CHECK(!answer.error().what.contains("/etc/x"));
 	CHECK(cluster.events.back().detail == "bootstrap token: /etc/x: mode 0644");
 }
 

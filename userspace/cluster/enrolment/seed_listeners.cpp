@@ -24,7 +24,7 @@ JoinAnswer SeedListeners::call(const std::string &seed, const JoinRequest &reque
 	if (answer || answer.error().status != JoinStatus::unavailable || !look_(seed))
 		return answer;
 	wrong_.insert(seed);
-	return tl::unexpected(JoinRefusal{JoinStatus::unavailable, explain(seed)});
+	return std::unexpected(JoinRefusal{JoinStatus::unavailable, explain(seed)});
 }
 
 bool SeedListeners::are_wrong(const std::vector<std::string> &seeds) const

@@ -10,7 +10,7 @@ namespace {
 
 JoinAnswer silent(const std::string &, const JoinRequest &)
 {
-	return tl::unexpected(JoinRefusal{JoinStatus::unavailable, "no connection"});
+	return std::unexpected(JoinRefusal{JoinStatus::unavailable, "no connection"});
 }
 
 } // namespace
@@ -28,7 +28,7 @@ TEST_CASE("the error identifies a cluster listener and names the join port")
 	REQUIRE_FALSE(answer);
 	CHECK(answer.error().status == JoinStatus::unavailable); // the next seed is asked
 	CHECK(answer.error().what.starts_with("10.0.0.1:9600 is a cluster listener"));
-	CHECK(answer.error().what.find("the join listener is 10.0.0.1:9601") != std::string::npos);
+	CHECK(answer.error().what.contains("the join listener is 10.0.0.1:9601"));
 	CHECK(listeners.are_wrong({seeds[0]}));
 	CHECK_FALSE(listeners.are_wrong(seeds));
 
@@ -41,7 +41,7 @@ TEST_CASE("a seed that answers is not probed")
 {
 	SeedListeners listeners(
 		[](const std::string &, const JoinRequest &) -> JoinAnswer {
-			return tl::unexpected(JoinRefusal{JoinStatus::unauthenticated, "no"});
+			return std::unexpected(JoinRefusal{JoinStatus::unauthenticated, "no"});
 		},
 		[](const std::string &) -> Result<NodeSubject> {
 			FAIL("looked");

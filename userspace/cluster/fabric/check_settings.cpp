@@ -21,8 +21,7 @@ std::string fault_of_maps(const std::vector<MapSettings> &maps)
 		return text("it has ", maps.size(), " maps, the limit is ", map_limit_count);
 	std::set<std::string_view> names;
 	for (const MapSettings &map : maps) {
-		if (map.name.empty() || map.name.size() > label_limit_bytes ||
-		    map.name.find('/') != std::string::npos)
+		if (map.name.empty() || map.name.size() > label_limit_bytes || map.name.contains('/'))
 			return text("map \"", map.name, "\": a name has 1 to ", label_limit_bytes,
 				    " bytes and no slash");
 		if (!names.insert(map.name).second)

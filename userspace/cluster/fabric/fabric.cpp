@@ -32,7 +32,7 @@ struct Fabric::Impl {
 	[[nodiscard]] Result<> write(std::string_view map, std::string key, std::string value,
 				     std::optional<std::chrono::milliseconds> life);
 	[[nodiscard]] Result<Replication::Replica *> replica_of(std::string_view map) const;
-	[[nodiscard]] tl::unexpected<Error> refuse(ErrorKind kind, std::string_view what) const
+	[[nodiscard]] std::unexpected<Error> refuse(ErrorKind kind, std::string_view what) const
 	{
 		return fail(kind, text("fabric ", context.settings.fabric, ": ", what));
 	}
@@ -135,7 +135,7 @@ Result<> Fabric::Impl::write(std::string_view map, std::string key, std::string 
 		return refuse(ErrorKind::invalid_argument,
 			      text("map ", map, ": an entry lives between 1 and ", longest.count(),
 				   " ms, not ", life->count()));
-	return replication.next_stamp().map([&](Stamp stamp) {
+	return replication.next_stamp().transform([&](Stamp stamp) {
 		wire::Entry entry;
 		entry.set_key(std::move(key));
 		entry.set_value(std::move(value));
@@ -148,7 +148,7 @@ Result<> Fabric::Impl::write(std::string_view map, std::string key, std::string 
 
 Result<Fabric> Fabric::start(Settings settings, Host &host, Listener &listener)
 {
-	return check_settings(settings).map(
+	return check_settings(settings).transform(
 		[&] { return Fabric(std::make_unique<Impl>(std::move(settings), host, listener)); });
 }
 

@@ -73,11 +73,11 @@ Result<NodeKey> start_node_key(Files &files, const std::string &path)
 {
 	const auto content = files.read(path);
 	if (!content && content.error().kind != ErrorKind::not_found)
-		return tl::unexpected(content.error());
+		return std::unexpected(content.error());
 	if (!content || holds_nothing(*content)) {
 		const auto made = crypto::generate_signing_key();
 		NodeKey key{made.public_key, made.private_pkcs8};
-		return raise(key, files, path).map([&] { return key; });
+		return raise(key, files, path).transform([&] { return key; });
 	}
 	auto key = read_node_key(*content, path);
 	if (const auto raised = key ? raise(*key, files, path) : Result<>(); !raised)

@@ -21,7 +21,7 @@ TEST_CASE("a shared key is read in each of its forms, and refused when it is sho
 	for (const std::string &form : {shorter, crypto::to_hex(shorter), crypto::to_base64(shorter),
 					std::string(), crypto::to_hex(key.substr(16))}) {
 		CAPTURE(form);
-		CHECK(parse_shared_key(form).error().what.find("32 bytes are needed") != std::string::npos);
+		CHECK(parse_shared_key(form).error().what.contains("32 bytes are needed"));
 	}
 }
 

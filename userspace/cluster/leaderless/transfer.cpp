@@ -15,7 +15,7 @@ constexpr std::size_t batch_target_bytes = 1 << 20; // A larger version travels 
 constexpr std::size_t batch_limit_bytes = 80 << 20;
 constexpr std::size_t held_limit_count = 256;
 
-tl::unexpected<Error> malformed_reply()
+std::unexpected<Error> malformed_reply()
 {
 	return fail(ErrorKind::corrupt, "its reply is malformed");
 }
@@ -147,7 +147,7 @@ Result<> Download::take_chunk(const wire::Chunk &chunk)
 	if (batch_.size() < chunk.total_bytes())
 		return {};
 	batch_id_ = request_id_;
-	return store_batch().map(
+	return store_batch().transform(
 		[this] { std::erase_if(wanted_, [this](Id id) { return replica_.find(id) != nullptr; }); });
 }
 

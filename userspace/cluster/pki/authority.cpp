@@ -19,7 +19,7 @@ Result<Authority> open_authority(LeaderRecords &records, const std::function<Res
 	const auto epoch = records.get(key::epoch);
 	for (const auto *record : {&certificate, &key, &epoch})
 		if (!*record)
-			return tl::unexpected(record->error());
+			return std::unexpected(record->error());
 	if (!*certificate || !*key)
 		return fail(ErrorKind::unavailable, "the cluster has no CA yet: try again");
 	auto root = NW_TRY(root_key());
@@ -28,7 +28,7 @@ Result<Authority> open_authority(LeaderRecords &records, const std::function<Res
 	    again && *again && (*again)->revision != (*certificate)->revision)
 		return fail(ErrorKind::unavailable, "the cluster CA changes at the moment: try again");
 	if (!ca)
-		return tl::unexpected(std::move(ca.error()));
+		return std::unexpected(std::move(ca.error()));
 	const auto number = *epoch ? parse_number((*epoch)->value, UINT64_MAX) : 1;
 	if (!number)
 		return fail(ErrorKind::corrupt, text("record ", key::epoch, ": not a number"));

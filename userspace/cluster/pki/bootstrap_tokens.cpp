@@ -26,7 +26,7 @@ namespace json = boost::json;
 constexpr std::string_view known_fields[] = {"kid",         "token", "valid_from",
 					     "valid_until", "roles", "max_uses"};
 
-tl::unexpected<Error> wrong(std::string_view what)
+std::unexpected<Error> wrong(std::string_view what)
 {
 	return fail(ErrorKind::invalid_argument, text("bootstrap token: ", what));
 }
@@ -132,14 +132,14 @@ Result<BootstrapToken> token_of(const json::value &value, std::size_t position)
 	auto roles = roles_of(*entry, token.kid);
 	auto max_uses = max_uses_of(*entry, token.kid);
 	if (!secret)
-		return tl::unexpected(std::move(secret.error()));
+		return std::unexpected(std::move(secret.error()));
 	for (auto *bound : {&from_ms, &until_ms})
 		if (!*bound)
-			return tl::unexpected(std::move(bound->error()));
+			return std::unexpected(std::move(bound->error()));
 	if (!roles)
-		return tl::unexpected(std::move(roles.error()));
+		return std::unexpected(std::move(roles.error()));
 	if (!max_uses)
-		return tl::unexpected(std::move(max_uses.error()));
+		return std::unexpected(std::move(max_uses.error()));
 	if (*from_ms && *until_ms && **from_ms > **until_ms)
 		return wrong(text("kid '", token.kid, "': valid_from is later than valid_until"));
 	token.secret = std::move(*secret);
@@ -224,7 +224,7 @@ Result<BootstrapTokens> parse_bootstrap_tokens(std::string_view bytes)
 	const auto parsed = parse_json(*text_of_file);
 	crypto::wipe(converted);
 	if (!parsed)
-		return tl::unexpected(parsed.error());
+		return std::unexpected(parsed.error());
 	const auto *object = parsed->if_object();
 	const auto *list = object ? object->if_contains("tokens") : nullptr;
 	if (!list || !list->is_array())
@@ -248,7 +248,7 @@ Result<BootstrapTokens> load_bootstrap_tokens(Files &files, const std::string &p
 	struct stat found;
 	if (stat(path.c_str(), &found) != 0) {
 		auto error = system_error("bootstrap token: unreadable", path, errno);
-		return tl::unexpected(std::move(error));
+		return std::unexpected(std::move(error));
 	}
 	if ((found.st_mode & 077) != 0) {
 		const char digits[] = {'0', static_cast<char>('0' + (found.st_mode >> 6 & 7)),

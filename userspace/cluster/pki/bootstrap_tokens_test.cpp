@@ -98,8 +98,8 @@ TEST_CASE("every way to get the file wrong has its own message, and no message s
 		REQUIRE_FALSE(tokens);
 		CHECK(tokens.error().kind == ErrorKind::invalid_argument);
 		CAPTURE(tokens.error().what);
-		CHECK(tokens.error().what.find(wrong.what) != std::string::npos);
-		CHECK(tokens.error().what.find("5ec2e") == std::string::npos);
+		CHECK(tokens.error().what.contains(wrong.what));
+		CHECK(!tokens.error().what.contains("5ec2e"));
 	}
 }
 
@@ -132,8 +132,8 @@ TEST_CASE("valid but suspicious content produces a warning")
 		parse_bootstrap_tokens(file_of(R"({"kid":"a","token":"hex:00","valid_untill":"x"})"));
 	REQUIRE(tokens);
 	REQUIRE(tokens->warnings.size() == 2);
-	CHECK(tokens->warnings[0].find("'valid_untill'") != std::string::npos);
-	CHECK(tokens->warnings[1].find("1 bytes") != std::string::npos);
+	CHECK(tokens->warnings[0].contains("'valid_untill'"));
+	CHECK(tokens->warnings[1].contains("1 bytes"));
 }
 
 TEST_CASE("a token is valid at both of its ends and not a millisecond beyond")
@@ -189,7 +189,7 @@ TEST_CASE("a file that group or others may touch is refused with its mode and th
 	const auto large = load_bootstrap_tokens(
 		files, directory.write("large", std::string(token_file_limit_bytes + 1, ' ')));
 	REQUIRE_FALSE(large);
-	CHECK(large.error().what.find("more than 1048576") != std::string::npos);
+	CHECK(large.error().what.contains("more than 1048576"));
 }
 
 TEST_CASE("RFC 3339 in all its spellings, and nothing else")

@@ -121,9 +121,9 @@ Result<CaRecords> ca_records_of(const state::Store &store)
 	auto reports = store.list(key::ca_reports);
 	for (const auto *record : {&certificates, &key, &next, &about})
 		if (!*record)
-			return tl::unexpected(record->error());
+			return std::unexpected(record->error());
 	if (!reports)
-		return tl::unexpected(reports.error());
+		return std::unexpected(reports.error());
 	if (!*certificates || !*key)
 		return fail(ErrorKind::unavailable, "the cluster has no CA yet: try again");
 	return CaRecords{std::move(**certificates), std::move(**key), std::move(*next), std::move(*about),

@@ -14,7 +14,7 @@ namespace neuwerk::cluster {
 
 namespace {
 
-tl::unexpected<Error> not_ours(std::string_view why)
+std::unexpected<Error> not_ours(std::string_view why)
 {
 	return fail(ErrorKind::corrupt,
 		    text("certificate renewal: the certificate is not the one asked for: ", why));

@@ -38,7 +38,7 @@ struct Seed {
 	{
 		asked++;
 		if (failing)
-			return tl::unexpected(*failing);
+			return std::unexpected(*failing);
 		if (instead)
 			return *instead;
 		return renew_certificate(

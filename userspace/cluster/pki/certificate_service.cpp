@@ -54,7 +54,7 @@ Result<Signed> sign(LeaderRecords &records, const std::function<Result<RootKey>(
 	const auto record = records.get(node_key(subject.node_id));
 	const auto revoked = records.get(std::string(key::revoked) + peer.serial);
 	if (!record || !revoked)
-		return tl::unexpected(record ? revoked.error() : record.error());
+		return std::unexpected(record ? revoked.error() : record.error());
 	if (!*record)
 		return fail(ErrorKind::not_found,
 			    "certificate renewal: node " + subject.node_id + " is not of this cluster");
@@ -81,7 +81,7 @@ Result<RenewedCertificate> renew_certificate(LeaderRecords &records,
 		return fail(ErrorKind::unavailable, "certificate renewal: node " + node_id +
 							    " or the CA changed meanwhile: try again");
 	if (!written)
-		return tl::unexpected(std::move(written.error()));
+		return std::unexpected(std::move(written.error()));
 	return std::move(signed_now.certificate);
 }
 

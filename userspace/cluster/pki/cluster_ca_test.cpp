@@ -69,8 +69,8 @@ TEST_CASE("the seed creates a cluster of one voter, and every secret in its reco
 	CHECK(check_enrolled(founding.tls, cluster.seed_id, 1, now_s));
 	for (const auto &[name, record] : cluster.records->records) {
 		CAPTURE(name);
-		CHECK(record.value.find("PRIVATE") == std::string::npos);
-		CHECK(record.value.find(crypto::to_base64(founding.root.bytes())) == std::string::npos);
+		CHECK(!record.value.contains("PRIVATE"));
+		CHECK(!record.value.contains(crypto::to_base64(founding.root.bytes())));
 	}
 	const auto by_token =
 		root_key_of_token(test_token(), cluster.records->value(text(key::token_root_keys, "k1")));

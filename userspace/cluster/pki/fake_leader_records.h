@@ -19,7 +19,7 @@ public:
 	[[nodiscard]] Result<std::optional<state::Record>> get(std::string_view key) override
 	{
 		if (failing)
-			return tl::unexpected(*failing);
+			return std::unexpected(*failing);
 		const auto found = records.find(key);
 		return found == records.end() ? std::nullopt : std::optional(found->second);
 	}
@@ -27,7 +27,7 @@ public:
 	[[nodiscard]] Result<std::vector<state::Record>> list(std::string_view prefix) override
 	{
 		if (failing)
-			return tl::unexpected(*failing);
+			return std::unexpected(*failing);
 		std::vector<state::Record> found;
 		for (const auto &[key, record] : records)
 			if (key.starts_with(prefix))
@@ -40,7 +40,7 @@ public:
 		if (before_write)
 			std::exchange(before_write, nullptr)();
 		if (failing)
-			return tl::unexpected(*failing);
+			return std::unexpected(*failing);
 		for (const auto &operation : write.operations)
 			if (operation.kind == state::Operation::Kind::require_revision &&
 			    revision_of(operation.key) != operation.revision)

@@ -25,7 +25,7 @@ constexpr int resets_per_second_limit_count = 100;
 // Checks the version and the variant of a random UUID (RFC 9562 §5.4).
 bool is_version_4(std::string_view canonical)
 {
-	return canonical[14] == '4' && std::string_view("89ab").find(canonical[19]) != std::string_view::npos;
+	return canonical[14] == '4' && std::string_view("89ab").contains(canonical[19]);
 }
 
 Result<> create(Files &files, const std::string &path, std::string_view content)
@@ -51,7 +51,7 @@ Result<std::optional<std::string>> read_if_there(Files &files, const std::string
 		return std::optional(std::move(*content));
 	if (content.error().kind == ErrorKind::not_found)
 		return std::nullopt;
-	return tl::unexpected(std::move(content.error()));
+	return std::unexpected(std::move(content.error()));
 }
 
 bool is_there(const std::string &path)
@@ -143,7 +143,7 @@ Result<std::optional<TlsFiles>> load_tls(Files &files, const std::string &direct
 	auto ca = read_if_there(files, directory + "/ca.crt");
 	for (auto *part : {&key, &certificate, &ca}) {
 		if (!*part)
-			return tl::unexpected(std::move(part->error()));
+			return std::unexpected(std::move(part->error()));
 		if (!**part)
 			return std::nullopt;
 	}

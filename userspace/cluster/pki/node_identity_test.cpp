@@ -168,7 +168,7 @@ TEST_CASE("an enrolled node knows its cluster and raft id; otherwise the error g
 	CHECK_FALSE(check_enrolled(tls, cluster_id, 7, now_s)); // about another node
 	const auto expired = check_enrolled(tls, node_id, 7, now_s + node_certificate_life_s + 1);
 	REQUIRE_FALSE(expired);
-	CHECK(expired.error().what.find("certificate has expired") != std::string::npos);
+	CHECK(expired.error().what.contains("certificate has expired"));
 	TlsFiles foreign = tls;
 	foreign.ca_pem = tls_of(node_id).ca_pem;
 	CHECK_FALSE(check_enrolled(foreign, node_id, 7, now_s));

@@ -42,7 +42,7 @@ std::string token_copy_key(std::string_view kid)
 	return text(key::token_root_keys, kid);
 }
 
-tl::unexpected<Error> does_not_open(std::string_view key, std::string_view cause)
+std::unexpected<Error> does_not_open(std::string_view key, std::string_view cause)
 {
 	return fail(ErrorKind::corrupt, text("sealed record: ", key, ": it does not open: ", cause));
 }
@@ -130,7 +130,7 @@ Result<RootKey> root_key_of_node(std::string_view node_id, std::string_view key_
 	if (!opened && opened.error().kind == ErrorKind::corrupt)
 		return does_not_open(key, "node.key is not the key that it was sealed to, or altered bytes");
 	if (!opened)
-		return tl::unexpected(std::move(opened.error()));
+		return std::unexpected(std::move(opened.error()));
 	return RootKey::of(std::move(*opened));
 }
 

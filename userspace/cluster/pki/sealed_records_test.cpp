@@ -54,7 +54,7 @@ TEST_CASE("a sealed record opens under its key path and revision, and its value 
 {
 	const RootKey root = RootKey::random();
 	const std::string value = seal_record(root, "ca/key", 3, "secret");
-	CHECK(value.find("secret") == std::string::npos);
+	CHECK(!value.contains("secret"));
 	CHECK(open_record(root, record("ca/key", value, 3)) == "secret");
 	CHECK(seal_record(root, "ca/key", 3, "secret") != value);
 }
@@ -190,13 +190,13 @@ TEST_CASE("a kid in use is not dropped, and the error gives the reason")
 
 	auto with_envelope = copies;
 	with_envelope.push_back(record("http/ca/envelope", R"({"kid":"a","salt":""})"));
-	CHECK(reason(file, "a", with_envelope).what.find("http/ca/envelope") != std::string::npos);
+	CHECK(reason(file, "a", with_envelope).what.contains("http/ca/envelope"));
 
 	// b's copy is missing, or does not open with the file: a is the last that does.
 	const std::vector only_a{copies[0].key.ends_with("/a") ? copies[0] : copies[1]};
-	CHECK(reason(file, "a", only_a).what.find("no other token") != std::string::npos);
+	CHECK(reason(file, "a", only_a).what.contains("no other token"));
 	const BootstrapTokens changed{{token("a"), token("b", 'x')}, {}};
-	CHECK(reason(changed, "a", copies).what.find("no other token") != std::string::npos);
+	CHECK(reason(changed, "a", copies).what.contains("no other token"));
 }
 
 TEST_CASE(

@@ -70,7 +70,7 @@ private:
 	{
 		return --left_ == 0;
 	}
-	static tl::unexpected<Error> refusal()
+	static std::unexpected<Error> refusal()
 	{
 		return fail(ErrorKind::resource_exhausted, "the disk is full");
 	}

@@ -12,9 +12,9 @@ Result<Situation> Administration::situation() const
 {
 	Situation now{.status = parts_.store.status(), .nodes = {}, .reachable = {parts_.self.raft_id}};
 	const auto records = parts_.store.list(key::nodes);
-	auto nodes = records ? node_records_of(*records) : tl::unexpected(records.error());
+	auto nodes = records ? node_records_of(*records) : std::unexpected(records.error());
 	if (!nodes)
-		return tl::unexpected(std::move(nodes.error()));
+		return std::unexpected(std::move(nodes.error()));
 	now.nodes = std::move(*nodes);
 	for (const PeerStatus &peer : parts_.peers()) {
 		if (peer.connected)
@@ -34,12 +34,12 @@ Result<std::optional<Administration::Standing>> Administration::standing() const
 {
 	auto record = parts_.store.get(key::plan);
 	if (!record)
-		return tl::unexpected(std::move(record.error()));
+		return std::unexpected(std::move(record.error()));
 	if (!*record)
 		return std::nullopt;
 	auto plan = voter_plan_of(**record);
 	if (!plan)
-		return tl::unexpected(std::move(plan.error()));
+		return std::unexpected(std::move(plan.error()));
 	return Standing{std::move(**record), std::move(*plan)};
 }
 
@@ -47,7 +47,7 @@ Result<std::vector<MemberView>> Administration::members() const
 {
 	const auto now = situation();
 	if (!now)
-		return tl::unexpected(now.error());
+		return std::unexpected(now.error());
 	const consensus::Status &status = now->status;
 	const std::vector<PeerStatus> peers = parts_.peers();
 	std::vector<MemberView> members;
@@ -83,7 +83,7 @@ Result<std::vector<std::string>> Administration::removed() const
 {
 	const auto now = situation();
 	if (!now)
-		return tl::unexpected(now.error());
+		return std::unexpected(now.error());
 	std::vector<std::string> removed;
 	for (const NodeRecord &node : now->nodes)
 		if (node.role == Role::voter && node.status == NodeStatus::removed)
@@ -95,12 +95,12 @@ Result<std::string> Administration::plan() const
 {
 	const auto plan = standing();
 	if (!plan)
-		return tl::unexpected(plan.error());
+		return std::unexpected(plan.error());
 	if (!*plan)
 		return "";
 	const auto now = situation();
 	if (!now)
-		return tl::unexpected(now.error());
+		return std::unexpected(now.error());
 	return text(in_words((*plan)->plan), ": ", next_step(*now, (*plan)->plan).words);
 }
 
@@ -123,9 +123,9 @@ Result<Situation> Administration::lead() const
 	if (!now)
 		return now;
 	if (auto fine = check_majority(*now, now->status.configuration.voters, "voters"); !fine)
-		return tl::unexpected(std::move(fine.error()));
+		return std::unexpected(std::move(fine.error()));
 	if (const auto applied = parts_.store.read_barrier(); !applied)
-		return tl::unexpected(applied.error());
+		return std::unexpected(applied.error());
 	return situation();
 }
 
@@ -134,10 +134,10 @@ Result<std::vector<std::string>> Administration::begin(const Judge &judge, bool 
 {
 	const auto now = lead();
 	if (!now)
-		return tl::unexpected(now.error());
+		return std::unexpected(now.error());
 	const auto before = standing();
 	if (!before)
-		return tl::unexpected(before.error());
+		return std::unexpected(before.error());
 	const std::optional<VoterPlan> old = *before ? std::optional((*before)->plan) : std::nullopt;
 	const auto plan = judge({.now = *now,
 				 .standing = old,
@@ -147,7 +147,7 @@ Result<std::vector<std::string>> Administration::begin(const Judge &judge, bool 
 				 .actor = actor,
 				 .asked_ms = parts_.now_ms()});
 	if (!plan)
-		return tl::unexpected(plan.error());
+		return std::unexpected(plan.error());
 	const auto written = parts_.store.write(
 		{{state::require(std::string(key::plan), *before ? (*before)->record.revision : 0),
 		  state::put(std::string(key::plan), to_json(*plan))},
@@ -156,7 +156,7 @@ Result<std::vector<std::string>> Administration::begin(const Judge &judge, bool 
 		return fail(ErrorKind::conflict, "membership_change_in_progress: another request changed the "
 						 "members first; check the members and retry");
 	if (!written)
-		return tl::unexpected(written.error());
+		return std::unexpected(written.error());
 	if (old)
 		log::warning(text("members: ended by ", actor, ": ", in_words(*old)));
 	return voters_after(*now, *plan);

@@ -150,7 +150,7 @@ void Administration::carry_out(const PlanStep &step, const Standing &standing)
 	}
 	const auto nodes = parts_.store.list(key::nodes);
 	auto end = nodes ? plan_completion(standing.record, *nodes, parts_.now_ms())
-			 : tl::unexpected(nodes.error());
+			 : std::unexpected(nodes.error());
 	if (!end)
 		return say(end.error().what);
 	if (const auto written = parts_.store.write({std::move(*end), standing.plan.actor}); !written)

@@ -38,12 +38,12 @@ Result<CaStanding> Administration::ca(CaRecords &records) const
 {
 	auto found = ca_records_of(parts_.store);
 	if (!found)
-		return tl::unexpected(std::move(found.error()));
+		return std::unexpected(std::move(found.error()));
 	records = std::move(*found);
 	const auto nodes = parts_.store.list(key::nodes);
-	const auto parsed = nodes ? node_records_of(*nodes) : tl::unexpected(nodes.error());
+	const auto parsed = nodes ? node_records_of(*nodes) : std::unexpected(nodes.error());
 	if (!parsed)
-		return tl::unexpected(parsed.error());
+		return std::unexpected(parsed.error());
 	return ca_standing(records, *parsed);
 }
 
@@ -52,12 +52,12 @@ Result<std::string> Administration::ca_show() const
 	CaRecords records;
 	const auto standing = ca(records);
 	if (!standing)
-		return tl::unexpected(standing.error());
+		return std::unexpected(standing.error());
 	json::array authorities;
 	for (const std::string &certificate : certificates_in(records.certificates.value)) {
 		const auto ends_s = crypto::not_after(certificate);
 		if (!ends_s)
-			return tl::unexpected(ends_s.error());
+			return std::unexpected(ends_s.error());
 		authorities.push_back(json::object{{"fingerprint", fingerprint_of(certificate)},
 						   {"expires_at", format_time_s(*ends_s)},
 						   {"signs", authorities.empty()}});
@@ -72,13 +72,13 @@ Result<std::string> Administration::ca_rotate(const std::string &how, const std:
 		return fail(ErrorKind::invalid_argument,
 			    text("cluster CA: rotate '", how, "': it is \"\" or \"", without_missing, '"'));
 	if (const auto applied = parts_.store.read_barrier(); !applied)
-		return tl::unexpected(applied.error());
+		return std::unexpected(applied.error());
 	CaRecords records;
 	const auto standing = ca(records);
 	const auto root = parts_.root_key();
 	const auto now = situation();
 	if (!standing || !root || !now)
-		return tl::unexpected(!standing ? standing.error() : !root ? root.error() : now.error());
+		return std::unexpected(!standing ? standing.error() : !root ? root.error() : now.error());
 	std::vector<std::string> voters;
 	for (const consensus::NodeId voter : now->status.configuration.voters)
 		if (const NodeRecord *node = now->find(voter))
@@ -87,9 +87,9 @@ Result<std::string> Administration::ca_rotate(const std::string &how, const std:
 		how.empty() ? plan_ca_rotation(records, *root, parts_.self.cluster_id, actor, parts_.now_ms())
 			    : plan_without_missing(records, *standing, parts_.self.node_id, voters);
 	if (!operations)
-		return tl::unexpected(std::move(operations.error()));
+		return std::unexpected(std::move(operations.error()));
 	if (const auto written = parts_.store.write({std::move(*operations), actor}); !written)
-		return tl::unexpected(written.error());
+		return std::unexpected(written.error());
 	log::info(text("cluster CA: ",
 		       how.empty() ? "a rotation was begun by " : "who is missing is left out by ", actor));
 	return ca_show();
@@ -134,7 +134,7 @@ void Administration::turn_ca()
 	if (!standing->missing.empty())
 		return;
 	const auto root = parts_.root_key();
-	auto operations = root ? plan_next_phase(records, *root, *standing) : tl::unexpected(root.error());
+	auto operations = root ? plan_next_phase(records, *root, *standing) : std::unexpected(root.error());
 	if (!operations)
 		return complain(operations.error().what);
 	if (!parts_.store.write({std::move(*operations), standing->about.actor}))
@@ -148,10 +148,10 @@ void Administration::turn_ca()
 Result<std::string> Administration::plan_clear(const std::string &actor)
 {
 	if (const auto applied = parts_.store.read_barrier(); !applied)
-		return tl::unexpected(applied.error());
+		return std::unexpected(applied.error());
 	const auto record = parts_.store.get(key::plan);
 	if (!record)
-		return tl::unexpected(record.error());
+		return std::unexpected(record.error());
 	if (!*record)
 		return fail(ErrorKind::not_found, "plan of voters: no plan exists");
 	if (const auto plan = voter_plan_of(**record))
@@ -164,7 +164,7 @@ Result<std::string> Administration::plan_clear(const std::string &actor)
 		    {{state::require((*record)->key, (*record)->revision), state::erase((*record)->key)},
 		     actor});
 	    !written)
-		return tl::unexpected(written.error());
+		return std::unexpected(written.error());
 	log::warning(text("plan of voters: a record that could not be read was cleared by ", actor, ": ",
 			  (*record)->value.substr(0, shown_plan_bytes)));
 	return json::serialize(json::object{{"cleared", true}});

@@ -12,7 +12,7 @@ namespace neuwerk::cluster {
 
 namespace {
 
-tl::unexpected<Error> refuse(std::string_view why)
+std::unexpected<Error> refuse(std::string_view why)
 {
 	return fail(ErrorKind::forbidden, text("peer certificate: ", why));
 }
@@ -86,7 +86,7 @@ Result<consensus::NodeId> Directory::identify(const std::string &certificate_pem
 		return refuse(facts.error().what);
 	const auto subject = subject_of(*facts);
 	if (!subject)
-		return tl::unexpected(subject.error());
+		return std::unexpected(subject.error());
 	if (subject->cluster_id != cluster_id_)
 		return refuse(text("of cluster ", subject->cluster_id, ", this is ", cluster_id_));
 	if (subject->epoch != epoch_)

@@ -48,7 +48,7 @@ Margin failure_tolerance_of(const Situation &now)
 			const std::string absence = absence_of(now, voter);
 			present += absence.empty() ? 1 : 0;
 			const std::string line = text(name_of_member(now, voter), " votes and ", absence);
-			if (!absence.empty() && missing.find(line) == std::string::npos)
+			if (!absence.empty() && !missing.contains(line))
 				missing += text(missing.empty() ? "" : "; ", line);
 		}
 		const std::size_t needed = voters->size() / 2 + 1;

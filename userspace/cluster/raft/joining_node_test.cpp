@@ -32,8 +32,8 @@ TEST_CASE("a joiner whose only seed is a cluster listener gives up at once and n
 	const auto refused = lab.start(2, {wrong});
 	REQUIRE_FALSE(refused);
 	CHECK(refused.error().kind == ErrorKind::invalid_argument);
-	CHECK(refused.error().what.find(text(wrong, " is a cluster listener")) != std::string::npos);
-	CHECK(refused.error().what.find(join_listener_of(wrong)) != std::string::npos);
+	CHECK(refused.error().what.contains(text(wrong, " is a cluster listener")));
+	CHECK(refused.error().what.contains(join_listener_of(wrong)));
 }
 
 TEST_CASE("a node whose only seed is itself creates no cluster; with other seeds it skips itself")
@@ -44,7 +44,7 @@ TEST_CASE("a node whose only seed is itself creates no cluster; with other seeds
 	const auto refused = lab.start(2, {own});
 	REQUIRE_FALSE(refused);
 	CHECK(refused.error().kind == ErrorKind::invalid_argument);
-	CHECK(refused.error().what.find("is this node itself") != std::string::npos);
+	CHECK(refused.error().what.contains("is this node itself"));
 	lab.must_start(1);
 	lab.must_start(2, {own, lab.seed(1)});
 	CHECK(lab.members[2]->identity().cluster_id == lab.members[1]->identity().cluster_id);
@@ -123,8 +123,7 @@ TEST_CASE("a node that waits for records learns from a member why that member ca
 			      fault, "}]}");
 		return ask_why_unheard(lost, lab.files);
 	};
-	CHECK(says("false", R"("refused")").find("does not reach this one at 127.0.0.1:1: refused") !=
-	      std::string::npos);
+	CHECK(says("false", R"("refused")").contains("does not reach this one at 127.0.0.1:1: refused"));
 	CHECK(says("false", "null").empty()); // it has not tried yet
 	CHECK(says("true", "null").empty());
 	answer = "no JSON";

@@ -23,7 +23,7 @@ Result<> Member::State::open_store()
 		return checked;
 	const auto subject = subject_of(entry.tls.certificate_pem);
 	if (!subject)
-		return tl::unexpected(subject.error());
+		return std::unexpected(subject.error());
 	entry.identity.epoch = subject->epoch;
 	state::Options store_options = options.store;
 	store_options.node = entry.identity.raft_id;
@@ -47,14 +47,14 @@ Result<> Member::State::open_store()
 	};
 	auto opened = state::Store::open(store_options);
 	if (!opened)
-		return tl::unexpected(opened.error());
+		return std::unexpected(opened.error());
 	store = std::move(*opened);
 	records = leader_records_of(*store);
 	if (entry.founds) {
 		if (const auto written =
 			    store->write({std::exchange(entry.founding, {}), std::string(actor)});
 		    !written)
-			return tl::unexpected(written.error());
+			return std::unexpected(written.error());
 		log::info(text("founded cluster ", entry.identity.cluster_id));
 	}
 	if (auto done = entered(options, files); !done)
@@ -67,7 +67,7 @@ Result<> Member::State::open_store()
 	const auto nodes = store->list(key::nodes);
 	const auto revoked = store->list(key::revoked);
 	if (!nodes || !revoked)
-		return tl::unexpected(nodes ? revoked.error() : nodes.error());
+		return std::unexpected(nodes ? revoked.error() : nodes.error());
 	directory->load(*nodes, *revoked);
 	return {};
 }
@@ -132,7 +132,7 @@ Result<> Member::State::open_transport()
 					 .policy = options.policy},
 					transport_events());
 	if (!started)
-		return tl::unexpected(started.error());
+		return std::unexpected(started.error());
 	transport = std::move(*started);
 	transport->set_peers(directory->endpoints(entry.identity.raft_id));
 	link.store(transport.get(), std::memory_order_release);
@@ -147,7 +147,7 @@ Result<> Member::State::open_join_listener()
 						 return join_server->answer(request, source, join_time());
 					 });
 	if (!opened)
-		return tl::unexpected(opened.error());
+		return std::unexpected(opened.error());
 	join_listener = std::move(*opened);
 	return {};
 }
@@ -258,13 +258,13 @@ Result<std::unique_ptr<Member>> Member::start(MemberOptions options, Files &file
 		auto sound = parts.open_store();
 		if (sound)
 			if (auto opened = parts.open(); !opened)
-				return tl::unexpected(opened.error());
+				return std::unexpected(opened.error());
 		if (sound)
 			sound = parts.find_way_back();
 		if (sound)
 			return member;
 		if (sound.error().kind != ErrorKind::corrupt || entry->founds || is_again)
-			return tl::unexpected(sound.error());
+			return std::unexpected(sound.error());
 		if (parts.directory && !parts.directory->members().empty())
 			entry->told = parts.directory->members(); // also whom it met only now
 		member.reset();
@@ -276,7 +276,7 @@ Result<std::unique_ptr<Member>> Member::start(MemberOptions options, Files &file
 			options.on_damage(sound.error());
 		entry = enter_again(options, files, *entry, sound.error());
 	}
-	return tl::unexpected(entry.error());
+	return std::unexpected(entry.error());
 }
 
 state::Store &Member::store()

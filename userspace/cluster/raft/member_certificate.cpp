@@ -36,7 +36,7 @@ Result<> Member::State::open_certificates()
 			    .now_s = [this] { return join_time().agreed_ms() / ms_per_s; },
 			    .endpoint = options.advertise});
 	if (!made)
-		return tl::unexpected(made.error());
+		return std::unexpected(made.error());
 	certificates = std::move(*made);
 	return {};
 }
@@ -48,7 +48,7 @@ Result<RenewedCertificate> Member::State::sign(const std::string &certificate_pe
 		return fail(ErrorKind::unavailable,
 			    "certificate renewal: this node does not lead: try again");
 	if (auto fits = check_dating_clock(join_time().ahead_ms, options.certificate_life_s); !fits)
-		return tl::unexpected(fits.error());
+		return std::unexpected(fits.error());
 	return cluster::renew_certificate(
 		*records, [this] { return root_key(); }, certificate_pem, csr, options.now_ms() / ms_per_s,
 		options.certificate_life_s);
@@ -111,7 +111,7 @@ Result<RenewedCertificate> Member::State::enrol_again(const TlsFiles &tls)
 				  return pause == std::chrono::milliseconds(0) && goes_on_after(pause);
 			  });
 	if (!enrolment)
-		return tl::unexpected(enrolment.error());
+		return std::unexpected(enrolment.error());
 	if (enrolment->raft_id != entry.identity.raft_id)
 		return fail(ErrorKind::conflict, text("the seeds are of cluster ", enrolment->cluster_id,
 						      ", this node is of ", entry.identity.cluster_id));

@@ -50,7 +50,7 @@ Result<bool> is_there(Files &files, const std::string &path)
 		return true;
 	if (content.error().kind == ErrorKind::not_found)
 		return false;
-	return tl::unexpected(content.error());
+	return std::unexpected(content.error());
 }
 
 // The key outlives every attempt: the cluster may know it already.
@@ -61,10 +61,10 @@ Result<std::string> load_or_create_key(Files &files, const Paths &paths)
 	if (key || key.error().kind != ErrorKind::not_found)
 		return key;
 	if (auto made = make_private_directory(paths.tls); !made)
-		return tl::unexpected(made.error());
+		return std::unexpected(made.error());
 	const std::string fresh = crypto::generate_private_key(crypto::KeyType::p256);
 	if (auto written = write_whole(files, path, fresh, private_mode); !written)
-		return tl::unexpected(written.error());
+		return std::unexpected(written.error());
 	return fresh;
 }
 
@@ -97,7 +97,7 @@ Result<std::vector<KnownMember>> load_members(Files &files, const std::string &p
 	if (!content && content.error().kind == ErrorKind::not_found)
 		return members;
 	if (!content)
-		return tl::unexpected(content.error());
+		return std::unexpected(content.error());
 	std::istringstream lines(*content);
 	for (std::string line; std::getline(lines, line);) {
 		std::istringstream words(line);
@@ -175,11 +175,11 @@ Result<> begin_life(const MemberOptions &options, Files &files, const Paths &pat
 {
 	const auto is_joining = is_there(files, paths.joining);
 	if (!is_joining)
-		return tl::unexpected(is_joining.error());
+		return std::unexpected(is_joining.error());
 	if (*is_joining || !lacks_log(options))
 		return {};
 	if (const auto begun = begin_incarnation(files, paths.incarnation); !begun)
-		return tl::unexpected(begun.error());
+		return std::unexpected(begun.error());
 	return write_whole(files, paths.joining, "", private_mode);
 }
 
@@ -193,10 +193,10 @@ Result<std::optional<std::string>> cluster_of_store(const MemberOptions &options
 	if (!store && store.error().kind == ErrorKind::corrupt)
 		return fail(ErrorKind::corrupt, text(store.error().what, "; ", way_out));
 	if (!store)
-		return tl::unexpected(store.error());
+		return std::unexpected(store.error());
 	const auto record = (*store)->get(key::cluster_id);
 	if (!record)
-		return tl::unexpected(record.error());
+		return std::unexpected(record.error());
 	return *record ? (*record)->value : std::string();
 }
 
@@ -205,7 +205,7 @@ Result<> check_brings_nothing(const MemberOptions &options)
 {
 	const auto cluster = cluster_of_store(options);
 	if (!cluster)
-		return tl::unexpected(cluster.error());
+		return std::unexpected(cluster.error());
 	if (*cluster != "")
 		return {};
 	return fail(ErrorKind::conflict, text("join: ", options.store.directory,
@@ -219,7 +219,7 @@ Result<> check_founds_nothing_over(const MemberOptions &options)
 {
 	const auto cluster = cluster_of_store(options);
 	if (!cluster)
-		return tl::unexpected(cluster.error());
+		return std::unexpected(cluster.error());
 	if (cluster->value_or("").empty())
 		return {};
 	return fail(ErrorKind::conflict,
@@ -239,7 +239,7 @@ Result<Entry> keep(const MemberOptions &options, Files &files, const Paths &path
 			})
 			.and_then([&] { return save_tls(files, paths.tls, enrolment.tls); });
 	if (!saved)
-		return tl::unexpected(saved.error());
+		return std::unexpected(saved.error());
 	entry.identity.cluster_id = std::move(enrolment.cluster_id);
 	entry.identity.raft_id = enrolment.raft_id;
 	entry.tls = std::move(enrolment.tls);
@@ -251,12 +251,12 @@ Result<Entry> join(const MemberOptions &options, Files &files, const Paths &path
 		   std::string key_pem)
 {
 	if (auto checked = check_brings_nothing(options); !checked)
-		return tl::unexpected(checked.error());
+		return std::unexpected(checked.error());
 	if (auto begun = begin_life(options, files, paths); !begun)
-		return tl::unexpected(begun.error());
+		return std::unexpected(begun.error());
 	auto enrolment = ask_seeds(options, files, entry.identity.node_id, std::move(key_pem), options.wait);
 	if (!enrolment)
-		return tl::unexpected(enrolment.error());
+		return std::unexpected(enrolment.error());
 	return keep(options, files, paths, std::move(entry), std::move(*enrolment));
 }
 
@@ -292,10 +292,10 @@ Result<Entry> found(const MemberOptions &options, Files &files, const Paths &pat
 		    std::uint64_t incarnation, std::string key_pem)
 {
 	if (auto checked = check_founds_nothing_over(options); !checked)
-		return tl::unexpected(checked.error());
+		return std::unexpected(checked.error());
 	const auto tokens = load_tokens(options, files);
 	if (!tokens)
-		return tl::unexpected(tokens.error());
+		return std::unexpected(tokens.error());
 	auto founding = found_cluster({.node_id = entry.identity.node_id,
 				       .incarnation = incarnation,
 				       .instance_id = crypto::random_uuid(),
@@ -305,11 +305,11 @@ Result<Entry> found(const MemberOptions &options, Files &files, const Paths &pat
 				       .certificate_life_s = options.certificate_life_s},
 				      *tokens, options.now_ms());
 	if (!founding)
-		return tl::unexpected(founding.error());
+		return std::unexpected(founding.error());
 	if (auto marked = write_whole(files, paths.founding, founding->cluster_id, private_mode); !marked)
-		return tl::unexpected(marked.error());
+		return std::unexpected(marked.error());
 	if (auto saved = save_tls(files, paths.tls, founding->tls); !saved)
-		return tl::unexpected(saved.error());
+		return std::unexpected(saved.error());
 	entry.identity.cluster_id = founding->cluster_id;
 	entry.identity.raft_id = founding->raft_id;
 	entry.tls = std::move(founding->tls);
@@ -335,7 +335,7 @@ Result<bool> is_committed(const MemberOptions &options, std::string_view cluster
 {
 	const auto cluster = cluster_of_store(options);
 	if (!cluster)
-		return tl::unexpected(cluster.error());
+		return std::unexpected(cluster.error());
 	return *cluster == cluster_id;
 }
 
@@ -368,24 +368,24 @@ Result<Entry> enter(const MemberOptions &options, Files &files)
 {
 	const Paths paths(options);
 	if (auto made = make_private_directory(options.data_directory); !made)
-		return tl::unexpected(made.error());
+		return std::unexpected(made.error());
 	Entry entry;
 	auto node_id = load_or_create_node_id(files, options.node_id_path);
 	if (!node_id)
-		return tl::unexpected(node_id.error());
+		return std::unexpected(node_id.error());
 	entry.identity.node_id = std::move(*node_id);
 	const auto incarnation = load_or_create_incarnation(files, paths.incarnation);
 	if (!incarnation)
-		return tl::unexpected(incarnation.error());
+		return std::unexpected(incarnation.error());
 	auto tls = load_tls(files, paths.tls);
 	if (!tls)
-		return tl::unexpected(tls.error());
+		return std::unexpected(tls.error());
 	const auto is_founding = is_there(files, paths.founding);
 	if (!is_founding)
-		return tl::unexpected(is_founding.error());
+		return std::unexpected(is_founding.error());
 	auto told = load_members(files, paths.members);
 	if (!told)
-		return tl::unexpected(told.error());
+		return std::unexpected(told.error());
 	if (*tls) {
 		const auto enrolled = check_identity(**tls, entry.identity.node_id, *incarnation,
 						     options.now_ms() / ms_per_s);
@@ -393,7 +393,7 @@ Result<Entry> enter(const MemberOptions &options, Files &files)
 		if (enrolled && *is_founding)
 			counts = is_committed(options, enrolled->cluster_id);
 		if (!counts)
-			return tl::unexpected(counts.error());
+			return std::unexpected(counts.error());
 		if (*counts) {
 			entry.identity.cluster_id = enrolled->cluster_id;
 			entry.identity.raft_id = enrolled->raft_id;
@@ -406,7 +406,7 @@ Result<Entry> enter(const MemberOptions &options, Files &files)
 	}
 	auto key_pem = load_or_create_key(files, paths);
 	if (!key_pem)
-		return tl::unexpected(key_pem.error());
+		return std::unexpected(key_pem.error());
 	MemberOptions asking = options;
 	// Whoever knew others is on its way back to them: it founds nothing (F11).
 	asking.seeds = seeds_of(options, *told, entry.identity.node_id);
@@ -420,16 +420,16 @@ Result<Enrolment> ask_seeds(const MemberOptions &options, Files &files, const st
 {
 	const auto incarnation = load_or_create_incarnation(files, Paths(options).incarnation);
 	if (!incarnation)
-		return tl::unexpected(incarnation.error());
+		return std::unexpected(incarnation.error());
 	const auto tokens = load_tokens(options, files);
 	if (!tokens)
-		return tl::unexpected(tokens.error());
+		return std::unexpected(tokens.error());
 	auto token = tokens->current(options.now_ms());
 	if (!token)
-		return tl::unexpected(token.error());
+		return std::unexpected(token.error());
 	const auto unfolded = unfold_patiently(options.seeds, wait);
 	if (!unfolded)
-		return tl::unexpected(unfolded.error());
+		return std::unexpected(unfolded.error());
 	const std::vector<std::string> seeds =
 		without_own(*unfolded, options.join_bind.port, addresses_of_this_host(), look_up_host);
 	if (seeds.empty() && !unfolded->empty())
@@ -483,7 +483,7 @@ Result<> check_has_log(const MemberOptions &options, Files &files)
 	for (const std::string &marker : {paths.joining, paths.founding}) {
 		const auto is_first_start = is_there(files, marker);
 		if (!is_first_start)
-			return tl::unexpected(is_first_start.error());
+			return std::unexpected(is_first_start.error());
 		if (*is_first_start)
 			return {};
 	}
@@ -500,7 +500,7 @@ Result<Entry> enter_again(const MemberOptions &options, Files &files, const Entr
 	const Paths paths(options);
 	const auto old = load_or_create_incarnation(files, paths.incarnation);
 	if (!old)
-		return tl::unexpected(old.error());
+		return std::unexpected(old.error());
 	const std::string &store = options.store.directory;
 	const std::string aside = text(store, ".corrupt-", *old);
 	std::error_code unused;
@@ -519,7 +519,7 @@ Result<Entry> enter_again(const MemberOptions &options, Files &files, const Entr
 	if (done)
 		done = files.sync_directory(paths.tls);
 	if (!done)
-		return tl::unexpected(done.error());
+		return std::unexpected(done.error());
 	return enter(options, files);
 }
 

@@ -49,7 +49,7 @@ Result<consensus::NodeId> Member::State::introduce(const std::string &certificat
 {
 	const auto refuse = [] { return fail(ErrorKind::forbidden, "peer certificate: of no member"); };
 	const auto facts = crypto::certificate_facts(certificate_pem);
-	const auto subject = facts ? subject_of(*facts) : tl::unexpected(facts.error());
+	const auto subject = facts ? subject_of(*facts) : std::unexpected(facts.error());
 	if (!subject || subject->cluster_id != entry.identity.cluster_id || subject->role != Role::voter ||
 	    facts->leaf.names.empty() || !is_only_voter())
 		return refuse();

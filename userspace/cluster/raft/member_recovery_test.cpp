@@ -44,7 +44,7 @@ struct Site : Lab {
 			await([&] {
 				const auto kept = files.read(home(other.first) + "/cluster/peers-lives");
 				const auto peer_states = kept ? consensus::PeerStates::decode(*kept)
-							      : tl::unexpected(kept.error());
+							      : std::unexpected(kept.error());
 				return other.first == number ||
 				       (peer_states && peer_states->of(raft_id).life == newest);
 			});

@@ -29,7 +29,7 @@ Result<RootKey> Member::State::root_key() const
 {
 	const auto copy = store->get(text(key::node_root_keys, entry.identity.node_id));
 	if (!copy)
-		return tl::unexpected(copy.error());
+		return std::unexpected(copy.error());
 	if (!*copy)
 		return fail(ErrorKind::not_found,
 			    text("root key: the Store holds no copy for node ", entry.identity.node_id));
@@ -60,7 +60,7 @@ bool Member::State::is_connected(consensus::NodeId raft_id) const
 JoinAnswer Member::State::forward(const JoinRequest &request, const std::string &source) const
 {
 	const auto refuse = [](std::string_view why) {
-		return tl::unexpected(JoinRefusal{JoinStatus::unavailable, text("join: ", why)});
+		return std::unexpected(JoinRefusal{JoinStatus::unavailable, text("join: ", why)});
 	};
 	const consensus::NodeId leader = store->status().leader;
 	Transport *to = link.load(std::memory_order_acquire);
@@ -118,13 +118,13 @@ std::vector<std::shared_ptr<grpc::Service>> Member::State::services()
 		},
 		[this](const std::string &certificate) -> Result<> {
 			if (const auto peer = directory->identify(certificate); !peer)
-				return tl::unexpected(peer.error());
+				return std::unexpected(peer.error());
 			return {};
 		}));
 	all.push_back(make_certificate_service(
 		[this](const std::string &certificate, const std::string &csr) -> Result<RenewedCertificate> {
 			if (const auto peer = directory->identify(certificate); !peer)
-				return tl::unexpected(peer.error());
+				return std::unexpected(peer.error());
 			return sign(certificate, csr);
 		}));
 	if (options.on_forwarded)
@@ -133,7 +133,7 @@ std::vector<std::shared_ptr<grpc::Service>> Member::State::services()
 			[this](const std::string &certificate) -> Result<std::string> {
 				const auto peer = directory->identify(certificate);
 				if (!peer)
-					return tl::unexpected(peer.error());
+					return std::unexpected(peer.error());
 				if (auto node_id = directory->node_id_of(*peer))
 					return *node_id;
 				return fail(ErrorKind::forbidden, "peer certificate: its node was removed");

@@ -55,7 +55,7 @@ TEST_CASE("a leadership transfer cancels only the retryable requests for the lea
 	const auto given_up = to_leader.get();
 	REQUIRE_FALSE(given_up);
 	CHECK(given_up.error().kind == ErrorKind::unavailable);
-	CHECK(given_up.error().what.find("is unknown") != std::string::npos);
+	CHECK(given_up.error().what.contains("is unknown"));
 	may_answer = true;
 	for (const auto &answered : {to_node.get(), not_retryable.get()}) {
 		REQUIRE_MESSAGE(answered, answered.error().what);

@@ -27,7 +27,7 @@ Result<RootKey> root_key_of(const state::Store &store, const Founder &founder)
 		return *founder.root_key;
 	const auto copy = store.get(text(key::node_root_keys, founder.node_id));
 	if (!copy)
-		return tl::unexpected(copy.error());
+		return std::unexpected(copy.error());
 	if (!*copy)
 		return fail(ErrorKind::not_found, text("root key: the records hold no copy for node ",
 						       founder.node_id, ": restore from a backup"));
@@ -39,12 +39,12 @@ Result<Operations> remove_everybody(const state::Store &store, std::uint64_t epo
 {
 	const auto records = store.list(key::nodes);
 	if (!records)
-		return tl::unexpected(records.error());
+		return std::unexpected(records.error());
 	Operations all{state::erase(std::string(key::plan))};
 	for (const state::Record &record : *records) {
 		const auto node = node_record_of(record);
 		if (!node)
-			return tl::unexpected(node.error());
+			return std::unexpected(node.error());
 		if (node->role != Role::voter || node->status == NodeStatus::removed)
 			continue;
 		auto evicted = plan_eviction(record, text("restored as epoch ", epoch), now_ms);
@@ -60,10 +60,10 @@ Result<Operations> admit_founder(const Founder &founder, const RootKey &root, co
 {
 	const auto facts = crypto::certificate_facts(plan.result.tls.certificate_pem);
 	if (!facts)
-		return tl::unexpected(facts.error());
+		return std::unexpected(facts.error());
 	auto copy = root_key_for_node(root, founder.node_id, facts->public_key);
 	if (!copy)
-		return tl::unexpected(copy.error());
+		return std::unexpected(copy.error());
 	const NodeRecord record{.node_id = founder.node_id,
 				.raft_id = plan.result.raft_id,
 				.incarnation = founder.incarnation,
@@ -87,17 +87,17 @@ Result<Plan> plan_epoch(state::Store &store, const Founder &founder, const Boots
 	const auto cluster_id = store.get(key::cluster_id);
 	const auto copies = store.list(key::token_root_keys);
 	if (!cluster_id || !copies)
-		return tl::unexpected(cluster_id ? copies.error() : cluster_id.error());
+		return std::unexpected(cluster_id ? copies.error() : cluster_id.error());
 	if (!*cluster_id)
 		return fail(ErrorKind::conflict, "new epoch: these are the records of a standalone node");
 	const auto endpoint = parse_node_endpoint(founder.endpoint);
 	const auto public_key = crypto::public_key_of(founder.key_pem);
 	if (!endpoint || !public_key)
-		return tl::unexpected(endpoint ? public_key.error() : endpoint.error());
+		return std::unexpected(endpoint ? public_key.error() : endpoint.error());
 	const auto authority =
 		open_authority(*leader_records_of(store), [&] { return root_key_of(store, founder); });
 	if (!authority)
-		return tl::unexpected(authority.error());
+		return std::unexpected(authority.error());
 
 	Plan plan;
 	NewEpoch &next = plan.result;
@@ -110,15 +110,15 @@ Result<Plan> plan_epoch(state::Store &store, const Founder &founder, const Boots
 		certify_node(authority->ca, {next.cluster_id, founder.node_id, Role::voter, next.epoch},
 			     {endpoint->host}, *public_key, now_ms / 1000, founder.certificate_life_s);
 	if (!certificate)
-		return tl::unexpected(certificate.error());
+		return std::unexpected(certificate.error());
 	next.tls = {founder.key_pem, std::move(*certificate), authority->ca.certificate_pem};
 
 	auto operations = remove_everybody(store, next.epoch, now_ms);
 	if (!operations)
-		return tl::unexpected(operations.error());
+		return std::unexpected(operations.error());
 	auto admitted = admit_founder(founder, authority->root, plan, now_ms);
 	if (!admitted)
-		return tl::unexpected(admitted.error());
+		return std::unexpected(admitted.error());
 	std::ranges::move(*admitted, std::back_inserter(*operations));
 	std::ranges::move(plan_reseal(authority->root, tokens, *copies).operations,
 			  std::back_inserter(*operations));
@@ -134,17 +134,17 @@ Result<NewEpoch> begin_epoch(state::Options options, const Founder &founder, con
 {
 	auto store = state::Store::open(options);
 	if (!store)
-		return tl::unexpected(store.error());
+		return std::unexpected(store.error());
 	auto plan = plan_epoch(**store, founder, tokens, now_ms);
 	if (!plan)
-		return tl::unexpected(plan.error());
+		return std::unexpected(plan.error());
 	if (const auto written = (*store)->write({std::move(plan->operations), "restore"}); !written)
-		return tl::unexpected(written.error());
+		return std::unexpected(written.error());
 	store->reset();
 	options.node = plan->result.raft_id;
 	options.adopt = true;
 	if (const auto adopted = state::Store::open(options); !adopted)
-		return tl::unexpected(adopted.error());
+		return std::unexpected(adopted.error());
 	return std::move(plan->result);
 }
 

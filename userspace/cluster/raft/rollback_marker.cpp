@@ -57,7 +57,7 @@ Result<consensus::StartHistory> load_start_history(Files &files, const std::stri
 	if (!content && content.error().kind == ErrorKind::not_found)
 		return consensus::StartHistory();
 	if (!content)
-		return tl::unexpected(content.error());
+		return std::unexpected(content.error());
 	auto lives = consensus::StartHistory::decode(*content);
 	return lives ? lives : fail(ErrorKind::corrupt, text(path, ": ", lives.error().what));
 }

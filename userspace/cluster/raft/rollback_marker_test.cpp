@@ -65,7 +65,7 @@ TEST_CASE("a copy of old files is noticed without any peer, once, and only in th
 	const auto found = load_rollback_marker(disk.files, disk.data());
 	REQUIRE(found);
 	CHECK(found->raft_id == self);
-	CHECK(found->why.find("start 2") != std::string::npos);
+	CHECK(found->why.contains("start 2"));
 	auto lives = disk.start();
 	CHECK(lives.has_forgotten());
 	CHECK(lives.own().has_forgotten);
@@ -93,7 +93,7 @@ TEST_CASE("a peer's hello reveals a rollback, which is reported once and persist
 	REQUIRE_FALSE(told);
 	CHECK(told.error().kind == ErrorKind::corrupt);
 	CHECK(lives.judge(peer, {{1, lives.own().life.mark}, 2, 51}));
-	CHECK(lives.fault().find("entry 51") != std::string::npos);
+	CHECK(lives.fault().contains("entry 51"));
 	CHECK(disk.start().has_forgotten());
 }
 

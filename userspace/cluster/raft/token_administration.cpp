@@ -22,7 +22,7 @@ Result<> append(std::vector<state::Record> &records, const state::Store &store, 
 {
 	auto found = store.list(prefix);
 	if (!found)
-		return tl::unexpected(std::move(found.error()));
+		return std::unexpected(std::move(found.error()));
 	std::ranges::move(*found, std::back_inserter(records));
 	return {};
 }
@@ -47,7 +47,7 @@ Result<std::string> Administration::token_list() const
 	const auto tokens = parts_.tokens();
 	const auto copies = parts_.store.list(key::token_root_keys);
 	if (!tokens || !copies)
-		return tl::unexpected(tokens ? copies.error() : tokens.error());
+		return std::unexpected(tokens ? copies.error() : tokens.error());
 	const std::int64_t now_ms = parts_.now_ms();
 	const auto current = tokens->current(now_ms);
 	json::array rows;
@@ -66,20 +66,20 @@ Result<std::string> Administration::token_list() const
 Result<std::string> Administration::token_reseal(const std::string &actor)
 {
 	if (const auto applied = parts_.store.read_barrier(); !applied)
-		return tl::unexpected(applied.error());
+		return std::unexpected(applied.error());
 	const auto tokens = parts_.tokens();
 	if (!tokens)
-		return tl::unexpected(tokens.error());
+		return std::unexpected(tokens.error());
 	const auto root = parts_.root_key();
 	if (!root)
-		return tl::unexpected(root.error());
+		return std::unexpected(root.error());
 	const auto copies = parts_.store.list(key::token_root_keys);
 	if (!copies)
-		return tl::unexpected(copies.error());
+		return std::unexpected(copies.error());
 	Reseal plan = plan_reseal(*root, *tokens, *copies);
 	if (!plan.operations.empty()) {
 		if (const auto written = parts_.store.write({std::move(plan.operations), actor}); !written)
-			return tl::unexpected(changed_meanwhile(written.error()));
+			return std::unexpected(changed_meanwhile(written.error()));
 		log::info(text("bootstrap tokens: ", plan.sealed_kids.size(), " resealed by ", actor));
 	}
 	return json_fields::Writer().set("sealed", plan.sealed_kids).set("kept", plan.kept_kids).json();
@@ -88,24 +88,24 @@ Result<std::string> Administration::token_reseal(const std::string &actor)
 Result<std::string> Administration::token_drop(const std::string &kid, const std::string &actor)
 {
 	if (const auto applied = parts_.store.read_barrier(); !applied)
-		return tl::unexpected(applied.error());
+		return std::unexpected(applied.error());
 	const auto tokens = parts_.tokens();
 	if (!tokens)
-		return tl::unexpected(tokens.error());
+		return std::unexpected(tokens.error());
 	std::vector<state::Record> records;
 	if (auto found = append(records, parts_.store, key::token_root_keys); !found)
-		return tl::unexpected(std::move(found.error()));
+		return std::unexpected(std::move(found.error()));
 	for (const records::Kind &kind : records::kinds)
 		if (auto found = kind.form == records::Form::envelope
 					 ? append(records, parts_.store, kind.key)
 					 : Result<>();
 		    !found)
-			return tl::unexpected(std::move(found.error()));
+			return std::unexpected(std::move(found.error()));
 	auto plan = plan_drop(*tokens, kid, records, parts_.now_ms());
 	if (!plan)
-		return tl::unexpected(std::move(plan.error()));
+		return std::unexpected(std::move(plan.error()));
 	if (const auto written = parts_.store.write({std::move(*plan), actor}); !written)
-		return tl::unexpected(changed_meanwhile(written.error()));
+		return std::unexpected(changed_meanwhile(written.error()));
 	log::info(text("bootstrap tokens: kid '", kid, "' dropped by ", actor));
 	return json_fields::Writer().set("dropped", kid).json();
 }

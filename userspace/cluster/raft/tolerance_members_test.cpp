@@ -21,7 +21,7 @@ TEST_CASE("leader and followers agree on the failure tolerance and on the missin
 	const auto all_say = [&lab](std::size_t losses, const std::string &words) {
 		return std::ranges::all_of(lab.members, [&](const auto &entry) {
 			const Margin margin = entry.second->administration().margin();
-			return margin.losses == losses && margin.warning.find(words) != std::string::npos;
+			return margin.losses == losses && margin.warning.contains(words);
 		});
 	};
 	Lab::await([&] { return all_say(1, ""); });

@@ -140,7 +140,7 @@ Result<VoterPlan> voter_plan_of(const state::Record &record)
 	    (plan.kind == VoterPlan::Kind::replace && plan.voters.empty()))
 		fields.refuse("kind");
 	if (auto checked = fields.check(); !checked)
-		return tl::unexpected(std::move(checked.error()));
+		return std::unexpected(std::move(checked.error()));
 	return plan;
 }
 
@@ -211,10 +211,10 @@ Result<std::vector<state::Operation>> plan_completion(const state::Record &plan_
 {
 	const auto plan = voter_plan_of(plan_record);
 	if (!plan)
-		return tl::unexpected(plan.error());
+		return std::unexpected(plan.error());
 	const auto members = node_records_of(nodes);
 	if (!members)
-		return tl::unexpected(members.error());
+		return std::unexpected(members.error());
 	std::vector<state::Operation> operations{state::require(plan_record.key, plan_record.revision)};
 	for (std::size_t i = 0; i < nodes.size(); i++) {
 		const NodeRecord &node = (*members)[i];
@@ -223,7 +223,7 @@ Result<std::vector<state::Operation>> plan_completion(const state::Record &plan_
 			continue;
 		const auto eviction = plan_eviction(nodes[i], plan->why, now_ms, raft_ids_of(*members));
 		if (!eviction)
-			return tl::unexpected(eviction.error());
+			return std::unexpected(eviction.error());
 		operations.insert(operations.end(), eviction->begin(), eviction->end());
 	}
 	operations.push_back(state::erase(plan_record.key));

@@ -98,9 +98,9 @@ std::vector<std::string> caught_up_standby(const Situation &now)
 Result<VoterPlan> checked(const Situation &now, VoterPlan plan)
 {
 	if (auto fine = check_majority(now, now.status.configuration.voters, "voters"); !fine)
-		return tl::unexpected(std::move(fine.error()));
+		return std::unexpected(std::move(fine.error()));
 	if (auto fine = check_majority(now, target_of(now, plan), "voters that would be"); !fine)
-		return tl::unexpected(std::move(fine.error()));
+		return std::unexpected(std::move(fine.error()));
 	return plan;
 }
 
@@ -136,12 +136,12 @@ Result<VoterPlan> plan_removal(const VoterRequest &request, const std::string &i
 	const auto &[now, standing, self, min_voters, force, actor, asked_ms] = request;
 	const auto node = look_up(now, id, "invalid node id");
 	if (!node)
-		return tl::unexpected(node.error());
+		return std::unexpected(node.error());
 	if (!*node)
 		return fail(ErrorKind::invalid_argument,
 			    text("node ", id, " is not a voter: no member has this id"));
 	if (auto fine = check_alone(request, *node); !fine)
-		return tl::unexpected(std::move(fine.error()));
+		return std::unexpected(std::move(fine.error()));
 	if ((*node)->node_id == self && !force)
 		return fail(ErrorKind::invalid_argument, "self removal requires force=true");
 	VoterPlan plan{.kind = VoterPlan::Kind::remove,
@@ -173,14 +173,14 @@ Result<VoterPlan> plan_replacement(const VoterRequest &request, const std::vecto
 	for (const std::string &id : ids) {
 		const auto node = look_up(now, id, "invalid voter id");
 		if (!node)
-			return tl::unexpected(node.error());
+			return std::unexpected(node.error());
 		if (!*node)
 			return fail(ErrorKind::invalid_argument,
 				    text("invalid voter id: ", id, ": no member has this id: join it first"));
 		voters.insert((*node)->node_id);
 	}
 	if (auto fine = check_alone(request, nullptr); !fine)
-		return tl::unexpected(std::move(fine.error()));
+		return std::unexpected(std::move(fine.error()));
 	if (voters.size() < min_voters && !force)
 		return fail(ErrorKind::invalid_argument,
 			    text("replacement would violate min_voters safety: voters=", voters.size(),

@@ -62,7 +62,7 @@ Result<std::string> Client::endpoint_of(Service service, std::string_view prefix
 {
 	if (std::string configured = settings_.of(service).endpoint; !configured.empty())
 		return configured;
-	return region_of(service).map([&](const std::string &region) {
+	return region_of(service).transform([&](const std::string &region) {
 		return text("https://", prefix, name_of(service), '.', region, '.', domain_of(region));
 	});
 }

@@ -71,7 +71,7 @@ Result<Settings> parse_settings(const std::string &keys)
 	return daemon::parse_config("version: 1\nbootstrap: {data_interface: eth0}\ncloud: {aws: {" + keys +
 					    "}}",
 				    {}, sections)
-		.map([](const daemon::Config &config) { return config.of<Settings>(); });
+		.transform([](const daemon::Config &config) { return config.of<Settings>(); });
 }
 
 } // namespace

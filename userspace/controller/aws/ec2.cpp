@@ -18,9 +18,9 @@ constexpr std::string_view throttling_codes[] = {"RequestLimitExceeded", "Thrott
 constexpr std::string_view signature_codes[] = {"SignatureDoesNotMatch", "IncompleteSignature",
 						"InvalidClientTokenId", "MissingAuthenticationToken"};
 
-tl::unexpected<Ec2Error> fail_call(const Ec2Request &request, Ec2Failure failure, std::string_view what)
+std::unexpected<Ec2Error> fail_call(const Ec2Request &request, Ec2Failure failure, std::string_view what)
 {
-	return tl::unexpected(Ec2Error{failure, {}, text(request.action, ": ", what)});
+	return std::unexpected(Ec2Error{failure, {}, text(request.action, ": ", what)});
 }
 
 // A space becomes '+', as in the AWS SDK for Python. moto encodes a form again before it checks the
@@ -105,7 +105,7 @@ Ec2Result<XmlElement> call_ec2(Client &client, const Ec2Request &request)
 	if (!response)
 		return fail_call(request, Ec2Failure::unreachable, response.error().what);
 	if (response->status != 200)
-		return tl::unexpected(error_of(request, *response));
+		return std::unexpected(error_of(request, *response));
 	auto root = parse_xml(response->body);
 	if (!root)
 		return fail_call(request, Ec2Failure::server_error, root.error().what);
@@ -126,7 +126,7 @@ Ec2Result<> dry_run_ec2(Client &client, Ec2Request request)
 				 "the endpoint ignored DryRun and executed the call");
 	if (response.error().code == "DryRunOperation")
 		return {};
-	return tl::unexpected(response.error());
+	return std::unexpected(response.error());
 }
 
 Ec2Result<> list_ec2(Client &client, const Ec2Request &request,

@@ -29,7 +29,7 @@ struct Ec2Error {
 };
 
 template <typename T = void>
-using Ec2Result = tl::expected<T, Ec2Error>;
+using Ec2Result = std::expected<T, Ec2Error>;
 
 struct Ec2Request {
 	std::string action;

@@ -17,10 +17,10 @@ constexpr int token_lifetime_s = 60;
 
 bool fits_in_header(const std::string &value)
 {
-	return !value.empty() && printable_ascii(value) == value && value.find(' ') == std::string::npos;
+	return !value.empty() && printable_ascii(value) == value && !value.contains(' ');
 }
 
-tl::unexpected<Error> metadata_error(const std::string &what, ErrorKind kind = ErrorKind::unavailable)
+std::unexpected<Error> metadata_error(const std::string &what, ErrorKind kind = ErrorKind::unavailable)
 {
 	return fail(kind, "instance metadata: " + what);
 }
@@ -69,7 +69,7 @@ Result<Credentials> Metadata::role_credentials()
 	if (role ? role->empty() : role.error().kind == ErrorKind::not_found)
 		return metadata_error("the instance has no IAM role");
 	if (!role)
-		return tl::unexpected(role.error());
+		return std::unexpected(role.error());
 	if (!fits_in_header(*role))
 		return metadata_error("the name of the role is malformed");
 	const auto document = read(text(roles, *role));

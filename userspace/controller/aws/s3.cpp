@@ -68,8 +68,8 @@ Result<S3Object> parse_s3_url(std::string_view url)
 Result<api::OutboundResponse> get_object(Client &client, const S3Object &object, api::OutboundRequest request)
 {
 	// The wildcard certificate of S3 does not match a bucket whose name has a dot.
-	const bool is_in_path = !client.settings().of(Service::s3).endpoint.empty() ||
-				object.bucket.find('.') != std::string::npos;
+	const bool is_in_path =
+		!client.settings().of(Service::s3).endpoint.empty() || object.bucket.contains('.');
 	const auto endpoint = NW_TRY(client.endpoint_of(Service::s3, is_in_path ? "" : object.bucket + '.'));
 	request.url = text(endpoint, is_in_path ? '/' + object.bucket : "", '/', path_of(object.key));
 	if (!object.version.empty())

@@ -32,7 +32,7 @@ Result<std::string> parse_base_url(const std::string &written)
 Result<std::string> parse_api_url(const std::string &written)
 {
 	auto base = parse_base_url(written);
-	if (base && !api::parse_url(*base).map(api::is_safe_to_call).value_or(false))
+	if (base && !api::parse_url(*base).transform(api::is_safe_to_call).value_or(false))
 		return refuse("expected an https:// URL; http:// is allowed only for a loopback address");
 	return base;
 }

@@ -37,7 +37,7 @@ bool is_common(const ConfigKey &key)
 				      "balancer.geneve.flows"};
 	return std::ranges::any_of(included, is_within) && std::ranges::none_of(excluded, is_within) &&
 	       key.value.shown && !key.options.is_hidden && key.options.status == KeyStatus::current &&
-	       key.path.find("[]") == std::string::npos;
+	       !key.path.contains("[]");
 }
 
 } // namespace

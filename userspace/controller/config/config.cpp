@@ -69,7 +69,7 @@ ConfigKeys general_keys(Config &config)
 			top.section(key, [](ConfigReader &) {}); // refuses any other value
 	};
 	const auto read_data_interface = [&config](const std::string &written) {
-		return parse_interface(written).map([&](const std::string &name) {
+		return parse_interface(written).transform([&](const std::string &name) {
 			config.dataplane.ports = {{.interface = name, .side = NW_SIDE_BOTH}};
 		});
 	};
@@ -168,14 +168,14 @@ Result<Config> parse_config(std::string_view yaml, const ClusterFlags &flags, Co
 {
 	Config config{.flags = flags, .sections = sections};
 	ConfigDraft draft;
-	return read_all(yaml, config, draft).map([&](const auto &) { return std::move(config); });
+	return read_all(yaml, config, draft).transform([&](const auto &) { return std::move(config); });
 }
 
 Result<std::string> explain_config(std::string_view yaml, const ClusterFlags &flags, ConfigSections sections)
 {
 	Config config{.flags = flags, .sections = sections};
 	ConfigDraft draft;
-	return read_all(yaml, config, draft).map([&](const ConfigReader::Written &written) {
+	return read_all(yaml, config, draft).transform([&](const ConfigReader::Written &written) {
 		return explain_keys(all_keys(config, draft), written);
 	});
 }

@@ -47,7 +47,7 @@ Result<> check_standalone(const ClusterKeys &keys)
 }
 
 // `name` is a key of the file or a command-line flag.
-tl::unexpected<Error> refuse_setting(const std::string &name, const std::string &why)
+std::unexpected<Error> refuse_setting(const std::string &name, const std::string &why)
 {
 	return fail(ErrorKind::invalid_argument, text(name, ": ", why),
 		    name.starts_with("--") ? ErrorCause::invalid_flag : ErrorCause::unspecified);

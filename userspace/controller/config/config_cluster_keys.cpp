@@ -27,7 +27,7 @@ Result<Endpoint> parse_bind(const std::string &written)
 // In its canonical spelling: gRPC compares it with the certificate's as text.
 Result<std::string> parse_advertised(const std::string &written)
 {
-	return parse_node_endpoint(written).map(format_node_endpoint);
+	return parse_node_endpoint(written).transform(format_node_endpoint);
 }
 
 // Only the syntax is checked here. The name is resolved when the node joins.

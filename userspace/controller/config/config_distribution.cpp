@@ -33,12 +33,11 @@ KeyValue addresses_value(std::vector<std::string> &out, const std::uint16_t &por
 {
 	return setting::list(
 		out, parent_limit_count, "addresses", [port = &port](const std::string &written) {
-			const bool has_port =
-				written.find(':') != std::string::npos && !written.ends_with(']');
+			const bool has_port = written.contains(':') && !written.ends_with(']');
 			return written.starts_with('_')
 				       ? written
 				       : parse_node_endpoint(has_port ? written : text(written, ':', *port))
-						 .map(format_node_endpoint);
+						 .transform(format_node_endpoint);
 		});
 }
 

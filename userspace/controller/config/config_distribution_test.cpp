@@ -75,8 +75,8 @@ TEST_CASE("config explain turns a Runway file into an equivalent canonical one")
 		"node_id: \"\"", "relay: {enabled: true, skew_policy: n_minus_1}\n    max_offline: 36h");
 	for (const std::string &file : {runway_control_plane, runway_data_plane, relay}) {
 		const std::string page = explain_config(file).value();
-		CHECK(page.find("  distribution:\n    address: ") != std::string::npos);
-		CHECK(page.find("# file, line 4, as cluster.") != std::string::npos);
+		CHECK(page.contains("  distribution:\n    address: "));
+		CHECK(page.contains("# file, line 4, as cluster."));
 		CHECK(without_origins(explain_config(page).value()) == without_origins(page));
 	}
 }

@@ -106,8 +106,9 @@ KeyValue shared_keys_value(FabricConfig &out)
 		const auto name = secret_name_of(written);
 		if (name && !is_plain_name(*name))
 			return refuse(text("the name of a secret has ", plain_name_rule));
-		return name ? written
-			    : fabric::parse_shared_key(written).map([&](const auto &) { return written; });
+		return name ? written : fabric::parse_shared_key(written).transform([&](const auto &) {
+			return written;
+		});
 	};
 	const auto hide = [](const std::string &key) { return secret_name_of(key) ? key : "(hidden)"; };
 	return setting::list(out.keys, fabric::shared_key_limit_count, "keys", parse, hide);

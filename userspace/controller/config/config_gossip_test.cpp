@@ -72,7 +72,7 @@ compression = true
 
 std::string edited(std::string file, std::string_view before, std::string_view after)
 {
-	REQUIRE(file.find(before) != std::string::npos);
+	REQUIRE(file.contains(before));
 	return file.replace(file.find(before), before.size(), after);
 }
 
@@ -117,8 +117,8 @@ TEST_CASE("the knot dialect is one fabric, and its explanation hides the key")
 	CHECK(gossip.fabrics.at(0).name == "default");
 	CHECK(format_fabric_address(gossip.fabrics[0].peers.at(1)) == "knot2.internal:3100");
 	const std::string explained = explain_config(knot_file).value();
-	CHECK(explained.find("file, line 5, as server.cluster") != std::string::npos);
-	CHECK(explained.find("NDJu") == std::string::npos);
+	CHECK(explained.contains("file, line 5, as server.cluster"));
+	CHECK(!explained.contains("NDJu"));
 	const Config https =
 		parse_config(edited(knot_file, "'knot1.internal:3100'\nbind_addr = '0.0.0.0:3100'",
 				    "'wss://knot1.internal/'"))
@@ -157,8 +157,8 @@ TEST_CASE("a mistake is named with its path and line, and no key is quoted")
 	for (const auto &mistake : cases) {
 		const auto config = parse_config(edited(mistake[0], mistake[1], mistake[2]));
 		const std::string said = config ? "accepted" : config.error().what;
-		CHECK_MESSAGE(said.find(mistake[3]) != std::string::npos, said);
-		CHECK(said.find("NDJu") == std::string::npos);
+		CHECK_MESSAGE(said.contains(mistake[3]), said);
+		CHECK(!said.contains("NDJu"));
 	}
 }
 
@@ -178,6 +178,6 @@ TEST_CASE("one fabric carries the records, unless Raft does")
 	CHECK(carrier(maverics_file).empty());
 	CHECK(carrier(knot + raft).empty());
 	CHECK(carrier(edited(knot, "key:", "records: false, key:")).empty());
-	CHECK(carrier(native + raft).find("conflicts with the section `cluster`") != std::string::npos);
-	CHECK(carrier(native + knot).find("carries the records already") != std::string::npos);
+	CHECK(carrier(native + raft).contains("conflicts with the section `cluster`"));
+	CHECK(carrier(native + knot).contains("carries the records already"));
 }

@@ -32,7 +32,7 @@ TEST_CASE("config explain prints each host service as it can be written")
 	      R"({proto: vrrp, sources: [10.0.0.0/24, "fe80::/10", "::/0"]})"}) {
 		const std::string file = file_with_services(entry, "  ipv6: true\n");
 		const std::string page = explain_config(file).value();
-		CHECK_MESSAGE(page.find(entry) != std::string::npos, page);
+		CHECK_MESSAGE(page.contains(entry), page);
 		CHECK(parse_config(page).value().dataplane.host_services ==
 		      parse_config(file).value().dataplane.host_services);
 	}
@@ -55,11 +55,11 @@ TEST_CASE("a host service that cannot work as it is written is refused")
 	};
 	for (const auto &[entry, expected] : cases) {
 		const std::string error = service_error(file_with_services(entry));
-		CHECK_MESSAGE(error.find(expected) != std::string::npos, error);
+		CHECK_MESSAGE(error.contains(expected), error);
 	}
 	CHECK(service_error("version: 1\nbootstrap: {data_interface: a}\ndataplane: {host_services: [{proto: "
 			    "icmp, side: inside}]}")
-		      .find("no port has side: inside") != std::string::npos);
+		      .contains("no port has side: inside"));
 }
 
 TEST_CASE("a udp entry for the DHCP port gets a warning unless it is for the server of a relay")
@@ -68,6 +68,6 @@ TEST_CASE("a udp entry for the DHCP port gets a warning unless it is for the ser
 		return parse_config(file_with_services(entries)).value().warnings;
 	};
 	REQUIRE(warnings("{proto: udp, port: 67}").size() == 1);
-	CHECK(warnings("{proto: udp, port: 67}")[0].find("{proto: dhcp, side: inside}") != std::string::npos);
+	CHECK(warnings("{proto: udp, port: 67}")[0].contains("{proto: dhcp, side: inside}"));
 	CHECK(warnings("{proto: udp, port: 67, side: outside}, {proto: dhcp, side: inside}").empty());
 }

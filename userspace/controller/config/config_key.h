@@ -119,7 +119,7 @@ template <typename Value, typename Parse>
 [[nodiscard]] KeyValue parsed(Value &out, std::string words, Parse parse)
 {
 	return string(std::move(words)).parsed_by([&out, parse](const std::string &written) {
-		return parse(written).map([&](const auto &value) { out = value; });
+		return parse(written).transform([&](const auto &value) { out = value; });
 	});
 }
 
@@ -129,7 +129,7 @@ template <typename Item, typename Parse, typename Format = std::identity>
 			    Format format = {})
 {
 	const auto add = [&out, parse](const std::string &written) {
-		return parse(written).map([&](const Item &item) { out.push_back(item); });
+		return parse(written).transform([&](const Item &item) { out.push_back(item); });
 	};
 	return string(std::move(words)).list(limit).parsed_by(add).shows(yaml_scalars(out, format));
 }

@@ -25,7 +25,7 @@ Result<std::string> parse_external_url(const std::string &written)
 	while (!url.empty() && (url.back() == '/' || std::isspace(static_cast<unsigned char>(url.back()))))
 		url.pop_back();
 	url.erase(0, url.find_first_not_of(" \t"));
-	if (url.find("://") == std::string::npos)
+	if (!url.contains("://"))
 		return refuse(text('\'', written, "' is not a URL: external url must start with https://"));
 	if (!url.starts_with(scheme))
 		return refuse("external url must use https");

@@ -88,9 +88,8 @@ TEST_CASE("a wrong NAT or admission value is refused with its key")
 	};
 	for (const auto &each : cases) {
 		const std::string error = nat_error(each.first);
-		CHECK_MESSAGE(error.find(each.second) != std::string::npos, error);
+		CHECK_MESSAGE(error.contains(each.second), error);
 	}
 	for (const char *range : {"5000", "1023-2000", "3000-2000", "2000-65536", "2000-", "a-b"})
-		CHECK(nat_error(text("nat: {ports: '", range, "'}")).find("is not a port range") !=
-		      std::string::npos);
+		CHECK(nat_error(text("nat: {ports: '", range, "'}")).contains("is not a port range"));
 }

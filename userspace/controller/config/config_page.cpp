@@ -77,7 +77,7 @@ std::string explain_keys(const ConfigKeys &keys, const std::optional<ConfigReade
 	std::string out, previous;
 	for (const ConfigKey &key : shown_keys(keys)) {
 		const std::string &path = key.options.shown_as.empty() ? key.path : key.options.shown_as;
-		if (path.find("[]") != std::string::npos)
+		if (path.contains("[]"))
 			continue;
 		std::string line;
 		std::size_t start = 0;

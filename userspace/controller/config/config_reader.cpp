@@ -247,7 +247,7 @@ Result<> ConfigReader::finish()
 		seen.push_back(key);
 	}
 	if (node_->error)
-		return tl::unexpected(*node_->error);
+		return std::unexpected(*node_->error);
 	return {};
 }
 

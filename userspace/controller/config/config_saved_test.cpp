@@ -46,10 +46,9 @@ TEST_CASE("a misleading or invalid character is reported with its line")
 {
 	CHECK(refusal("version: 1\nbootstrap:\n\tdata_interface: eth7\n") ==
 	      "not YAML: line 3, column 1: a tab indents 'data_interface: eth7': YAML allows only spaces");
-	CHECK(refusal("version: 1\nbootstrap:\u00a0{data_interface: eth7}\n").find("no-break space") !=
-	      std::string::npos);
+	CHECK(refusal("version: 1\nbootstrap:\u00a0{data_interface: eth7}\n").contains("no-break space"));
 	CHECK(refusal("version: 1\nlog: {level: \u201cinfo\u201d}\nbootstrap: {data_interface: eth7}\n")
-		      .find("line 2 holds a typographic quote") != std::string::npos);
+		      .contains("line 2 holds a typographic quote"));
 	CHECK(refusal("version: 1\n# Stra\xdf"
 		      "e\n")
 		      .starts_with("line 2, column 7: byte 0xdf is not UTF-8"));

@@ -14,12 +14,12 @@ constexpr std::uint16_t knot_port = 3100, https_port = 443;
 
 Result<FabricAddress> parse_host(const std::string &written, std::uint16_t port, bool is_websocket)
 {
-	const bool has_port = written.find(':') != std::string::npos && !written.ends_with(']');
+	const bool has_port = written.contains(':') && !written.ends_with(']');
 	const std::string whole =
 		text(written.starts_with(':') ? "0.0.0.0" : "", written, has_port ? "" : text(':', port));
 	if (const auto endpoint = parse_endpoint(whole); endpoint && endpoint->port != 0)
 		return FabricAddress{format_address(endpoint->address), endpoint->port, is_websocket};
-	return parse_node_endpoint(whole).map([&](const NodeEndpoint &endpoint) {
+	return parse_node_endpoint(whole).transform([&](const NodeEndpoint &endpoint) {
 		return FabricAddress{endpoint.host, endpoint.port, is_websocket};
 	});
 }

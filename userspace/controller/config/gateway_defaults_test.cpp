@@ -32,7 +32,7 @@ gateway_defaults:
   dataplane: {ipv6: true, host_services: [{proto: tcp, port: 179}]}
 )");
 	const Config config = parse_config(file).value();
-	CHECK(settings_of(file)["policy.internal_cidr"].find("10.1.0.0/16") != std::string::npos);
+	CHECK(settings_of(file)["policy.internal_cidr"].contains("10.1.0.0/16"));
 	CHECK(settings_of(file)["dataplane.ipv6"] == "true");
 	CHECK(config.dataplane.host_services.size() == 2);
 	CHECK(parse_config(explain_config(file).value()).value().dataplane.host_services.size() == 2);
@@ -49,7 +49,7 @@ gateway_defaults: {dataplane: {ipv6: true}}
 	const auto wrong =
 		parse_config(text(plain_gateway, "gateway_defaults:\n  policy: {internal_cidr: x}\n"));
 	REQUIRE_FALSE(wrong);
-	CHECK_MESSAGE(wrong.error().what.find("line 6") != std::string::npos, wrong.error().what);
+	CHECK_MESSAGE(wrong.error().what.contains("line 6"), wrong.error().what);
 }
 
 TEST_CASE("the printed section gives a new member the settings of the member that printed it")

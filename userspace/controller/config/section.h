@@ -20,7 +20,7 @@ struct ConfigSection {
 // The same with the values of this configuration.
 [[nodiscard]] ConfigKeys shown_keys_of(Config config);
 
-[[nodiscard]] inline tl::unexpected<Error> refuse(std::string what)
+[[nodiscard]] inline std::unexpected<Error> refuse(std::string what)
 {
 	return fail(ErrorKind::invalid_argument, std::move(what));
 }

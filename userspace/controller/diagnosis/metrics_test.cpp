@@ -16,7 +16,7 @@ namespace {
 
 bool has(const std::string &text, const std::string &part)
 {
-	return text.find(part) != std::string::npos;
+	return text.contains(part);
 }
 
 std::size_t count_of(const std::string &text, const std::string &part)

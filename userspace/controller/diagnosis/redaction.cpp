@@ -29,8 +29,7 @@ bool speaks_of_secrets(std::string_view name)
 	const std::string word = lower(name);
 	if (word == "key" || (word.ends_with("_key") && !word.starts_with("public")))
 		return true;
-	return std::ranges::any_of(secret_words,
-				   [&](std::string_view each) { return word.find(each) != word.npos; });
+	return std::ranges::any_of(secret_words, [&](std::string_view each) { return word.contains(each); });
 }
 
 // Booleans and numbers reveal no secret. Any other value under a secret's name may.
@@ -88,7 +87,7 @@ std::string without_private_keys(std::string_view text)
 		if (at == text.npos)
 			return out.append(text);
 		const std::string_view header = text.substr(at, text.find_first_of("\r\n\\", at) - at);
-		if (header.find(mark) == header.npos) {
+		if (!header.contains(mark)) {
 			out.append(text.substr(0, at + begin.size()));
 			text.remove_prefix(at + begin.size());
 			continue;
@@ -161,7 +160,7 @@ bool is_secret_file(std::string_view path)
 	const std::string name = lower(path.substr(path.rfind('/') + 1)); // npos + 1 is 0
 	return std::ranges::find(secret_names, name) != std::end(secret_names) ||
 	       std::ranges::any_of(secret_endings, [&](auto ending) { return name.ends_with(ending); }) ||
-	       name.find("secret") != name.npos;
+	       name.contains("secret");
 }
 
 std::string scrubbed(std::string_view text)

@@ -89,8 +89,7 @@ struct Node {
 		for (const observe::ArchiveEntry &entry : *entries) {
 			files[entry.path] = entry.content;
 			for (const std::string &secret : secrets)
-				CHECK_MESSAGE(entry.content.find(secret) == std::string::npos, entry.path,
-					      " holds ", secret);
+				CHECK_MESSAGE(!entry.content.contains(secret), entry.path, " holds ", secret);
 		}
 		return files;
 	}
@@ -157,8 +156,8 @@ TEST_CASE("no secret of files, records, commands or answers is in the archive")
 	CHECK(files.at(state + "http-tls/node.key") == "redacted secret file: node.key\n");
 	CHECK(files.at(state + "bootstrap-token") == "redacted secret file: bootstrap-token\n");
 	CHECK(files.at(state + "store/state.db") == "redacted secret file: state.db\n");
-	CHECK(files.at(state + "http-tls/both.pem").find("chain") != std::string::npos);
-	CHECK(files.at(state + "http-tls/both.pem").find("tail") != std::string::npos);
+	CHECK(files.at(state + "http-tls/both.pem").contains("chain"));
+	CHECK(files.at(state + "http-tls/both.pem").contains("tail"));
 	CHECK(files.at(state + "link.symlink.txt") == "secret.key\n");
 	CHECK_FALSE(files.contains(state + "unknown.bin"));
 }
@@ -169,8 +168,8 @@ TEST_CASE("the archive keeps content that is not secret")
 	plant(node);
 	const auto files = node.dump();
 	CHECK(files.at("etc/hostname") == "gateway-7\n");
-	CHECK(files.at("var/lib/neuwerk/http-tls/node.crt").find("harmless") != std::string::npos);
-	CHECK(files.at("var/lib/neuwerk/notes.txt").find("harmless: yes") != std::string::npos);
+	CHECK(files.at("var/lib/neuwerk/http-tls/node.crt").contains("harmless"));
+	CHECK(files.at("var/lib/neuwerk/notes.txt").contains("harmless: yes"));
 	CHECK(files.at("etc/neuwerk/config.yaml").starts_with("version: 1\n"));
 	CHECK(files.at("system/http/metrics.prom") == "up 1\n");
 	CHECK(files.at("system/commands/ip-route.txt").find("$ ip route show table all\nexit status: 0\n") ==

@@ -23,7 +23,7 @@ class KernelArpTable final : public ArpTable {
 public:
 	Result<ArpEntry> lookup(std::uint32_t interface_index, Address address) override
 	{
-		return netlink::Socket::open().map([&](netlink::Socket socket) {
+		return netlink::Socket::open().transform([&](netlink::Socket socket) {
 			return arp_entry_of(netlink::NeighbourEntry{socket, interface_index, address}.read());
 		});
 	}

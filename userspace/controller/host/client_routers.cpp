@@ -76,7 +76,7 @@ Result<> ignore_client_routers(HostBefore &before, const dataplane::PortSpec &po
 		// The port may have had another side in an earlier configuration.
 		const auto changed = is_off ? before.change(path, "0") : before.restore(path);
 		if (!changed && changed.error().kind != ErrorKind::not_found)
-			return tl::unexpected(changed.error());
+			return std::unexpected(changed.error());
 	}
 	return {};
 }

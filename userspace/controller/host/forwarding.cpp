@@ -70,7 +70,7 @@ Result<bool> change_rules(routing::RuleChanges (*changes_of)(std::span<const net
 
 Result<> repair_routing_rules()
 {
-	return change_rules(routing::changes_to_repair).map([](bool) {});
+	return change_rules(routing::changes_to_repair).transform([](bool) {});
 }
 
 Result<> close_forwarding()

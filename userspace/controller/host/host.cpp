@@ -38,7 +38,7 @@ Result<Fd> lock_instance(const std::string &path)
 {
 	Fd file(open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644));
 	if (!file)
-		return tl::unexpected(system_error("open", path, errno));
+		return std::unexpected(system_error("open", path, errno));
 	if (flock(file.get(), LOCK_EX | LOCK_NB) != 0) {
 		SystemFiles files;
 		const auto holder = files.read(path);
@@ -100,7 +100,7 @@ Result<> change_port_settings(HostBefore &before, const std::string &interface)
 			text("/proc/sys/net/", setting.family, "/conf/", interface, '/', setting.name),
 			setting.value);
 		if (!changed && changed.error().kind != ErrorKind::not_found)
-			return tl::unexpected(changed.error());
+			return std::unexpected(changed.error());
 	}
 	// The parent of a macvlan would answer ARP for the port's addresses, and so take its traffic.
 	if (const auto nic = dataplane::inspect_nic(interface); nic && nic->driver == "macvlan")

@@ -37,7 +37,7 @@ Result<> write_setting(const std::string &path, const std::string &content)
 {
 	const Fd file(open(path.c_str(), O_WRONLY | O_CLOEXEC));
 	if (!file || write(file.get(), content.data(), content.size()) != std::ssize(content))
-		return tl::unexpected(system_error("write", path, errno));
+		return std::unexpected(system_error("write", path, errno));
 	return {};
 }
 
@@ -93,7 +93,7 @@ Result<bool> HostBefore::restore(const std::string &path)
 	NW_TRY(write_(path, found->second));
 	log::info(text("put back ", path, ": ", found->second));
 	values_.erase(found);
-	return save().map([] { return true; });
+	return save().transform([] { return true; });
 }
 
 std::string HostBefore::recall(const std::string &key) const

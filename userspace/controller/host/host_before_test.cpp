@@ -112,8 +112,7 @@ TEST_CASE("a port answers ARP only for its own addresses, also when recreated, u
 	REQUIRE(change_port_settings(before, "eth1"));
 	CHECK(host.files.content[folder + "eth1" + ignore] == "1\n");
 
-	std::erase_if(host.files.content,
-		      [](const auto &file) { return file.first.find("/eth0/") != std::string::npos; });
+	std::erase_if(host.files.content, [](const auto &file) { return file.first.contains("/eth0/"); });
 	CHECK(before.restore().value());
 	CHECK(host.files.content[folder + "eth1" + ignore] == "0\n");
 	CHECK_FALSE(host.files.content.contains(folder + "eth0" + ignore));

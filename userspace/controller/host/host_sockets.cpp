@@ -64,7 +64,7 @@ Result<std::vector<HostAddress>> read_addresses()
 {
 	ifaddrs *list = nullptr;
 	if (getifaddrs(&list) != 0)
-		return tl::unexpected(system_error("getifaddrs", "addresses of this host", errno));
+		return std::unexpected(system_error("getifaddrs", "addresses of this host", errno));
 	std::vector<HostAddress> addresses;
 	for (const ifaddrs *entry = list; entry; entry = entry->ifa_next) {
 		const auto address = address_of(entry->ifa_addr);
@@ -118,7 +118,7 @@ Result<HostView> view_host(Files &files, const std::string &own_ports)
 		if (!table && table.error().kind == ErrorKind::not_found) // a host without IPv6
 			continue;
 		if (!table)
-			return tl::unexpected(table.error());
+			return std::unexpected(table.error());
 		const std::uint8_t protocol = name[0] == 't' ? IPPROTO_TCP : IPPROTO_UDP;
 		for (HostSocket &socket : parse_sockets(protocol, *table))
 			view.sockets.push_back(std::move(socket));

@@ -8,7 +8,7 @@ Result<> HostWatch::start(EventLoop &loop, std::uint32_t groups, Duration pause,
 {
 	if (loop_)
 		return {};
-	return netlink::Socket::open(protocol, groups).map([&](netlink::Socket socket) {
+	return netlink::Socket::open(protocol, groups).transform([&](netlink::Socket socket) {
 		loop_ = &loop;
 		socket_ = std::move(socket);
 		pause_ = pause;

@@ -137,7 +137,7 @@ private:
 
 	void add(const HostSocket &socket)
 	{
-		const bool is_ipv6 = socket.address.find(':') != std::string::npos && socket.address != "::";
+		const bool is_ipv6 = socket.address.contains(':') && socket.address != "::";
 		if (is_kept(socket) && (admits_ipv6_ || !is_ipv6 || socket.peer.empty()))
 			return;
 		auto loss = std::ranges::find_if(losses_, [&](const Loss &other) {
@@ -233,7 +233,7 @@ RestrictedService parse_restricted(const std::string &line)
 	words >> protocol >> port;
 	RestrictedService entry{text(protocol, ' ', port)};
 	for (std::string word; words >> word;)
-		if (word.find('/') == std::string::npos)
+		if (!word.contains('/'))
 			entry.interfaces.push_back(word);
 		else if (const auto network = parse_network(word))
 			entry.sources.push_back(*network);

@@ -179,7 +179,7 @@ TEST_CASE("a host service keeps a session over IPv6 only if IPv6 is on")
 	};
 	const auto refused = ask();
 	REQUIRE_FALSE(refused);
-	CHECK(refused.error().what.find("needs dataplane.ipv6") != std::string::npos);
+	CHECK(refused.error().what.contains("needs dataplane.ipv6"));
 	config.dataplane.ipv6 = true;
 	CHECK(ask());
 }
@@ -201,8 +201,8 @@ TEST_CASE("accepted ports and services are not checked again, but new losses fro
 	config.dataplane.host_services.clear();
 	const auto refused = guard.ask(config, host, sshd);
 	REQUIRE_FALSE(refused);
-	CHECK(refused.error().what.find("tcp 22") != std::string::npos);
-	CHECK(refused.error().what.find("tcp 80") == std::string::npos);
+	CHECK(refused.error().what.contains("tcp 22"));
+	CHECK(!refused.error().what.contains("tcp 80"));
 }
 
 TEST_CASE("a host that ran an earlier version skips the check, except after an uninstall")
@@ -238,9 +238,9 @@ TEST_CASE(
 	CHECK_FALSE(ask_with(NW_SIDE_BOTH, {parse_network("192.0.2.0/24").value()}));
 	const auto refused = ask_with(NW_SIDE_INSIDE, {});
 	REQUIRE_FALSE(refused);
-	CHECK_MESSAGE(refused.error().what.find(
+	CHECK_MESSAGE(refused.error().what.contains(
 			      "[{proto: udp, from_port: 123}, {proto: tcp, port: 22, side: inside}, "
-			      "{proto: tcp, port: 22, sources: [203.0.113.50") != std::string::npos,
+			      "{proto: tcp, port: 22, sources: [203.0.113.50"),
 		      refused.error().what);
 	host.interface_towards = [](const std::string &) {
 		return "in0";

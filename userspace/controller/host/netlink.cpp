@@ -38,7 +38,7 @@ Result<> read_link(DataPortState &port)
 	};
 	const auto error = NW_TRY(netlink::ask(netlink::link_request(RTM_GETLINK, port.interface), parse));
 	if (error != 0 && error != ENODEV && error != ERANGE) // ERANGE: longer than any name can be
-		return tl::unexpected(system_error("netlink: link", port.interface, error));
+		return std::unexpected(system_error("netlink: link", port.interface, error));
 	port.has_xdp = port.has_xdp || (port.index != 0 && dataplane::tc_program_id(port.index) != 0);
 	return {};
 }
@@ -46,7 +46,7 @@ Result<> read_link(DataPortState &port)
 Result<> read_addresses(DataPortState &port, std::uint8_t family)
 {
 	auto &addresses = family == AF_INET ? port.addresses : port.ipv6_addresses;
-	return netlink::list_addresses(port.index, family).map([&](const auto &listed) {
+	return netlink::list_addresses(port.index, family).transform([&](const auto &listed) {
 		for (const netlink::InterfaceAddress &each : listed)
 			addresses.push_back({each.address, each.prefix_length, each.is_global,
 					     each.peer == each.address ? Address() : each.peer});
@@ -61,7 +61,7 @@ Result<> read_gateway(DataPortState &port, IpFamily family)
 		if (const auto hop = netlink::next_hop_of(route))
 			(family == IpFamily::ipv4 ? port.gateway : port.ipv6_gateway) = hop->gateway;
 	});
-	return error ? Result<>{} : tl::unexpected(error.error());
+	return error ? Result<>{} : std::unexpected(error.error());
 }
 
 // Only routes show what a port without an IPv4 address carries. The tables are walked only if the default
@@ -142,14 +142,15 @@ Result<> add_host_address(std::uint32_t interface_index, Address address, std::u
 {
 	const auto request =
 		address_request(RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, interface_index, address, length);
-	return netlink::change(request, {EEXIST}, "add address", format_address(address)).map([](bool) {});
+	return netlink::change(request, {EEXIST}, "add address", format_address(address)).transform([](bool) {
+	});
 }
 
 Result<> remove_host_address(std::uint32_t interface_index, Address address, std::uint8_t length)
 {
 	const auto request = address_request(RTM_DELADDR, 0, interface_index, address, length);
 	return netlink::change(request, {EADDRNOTAVAIL, ENODEV}, "remove address", format_address(address))
-		.map([](bool) {});
+		.transform([](bool) {});
 }
 
 } // namespace neuwerk::daemon

@@ -42,21 +42,21 @@ Result<std::optional<Address>> first_gateway(std::uint32_t interface_index, bool
 			gateway = hop->gateway;
 	};
 	return netlink::dump_matching(netlink::route_dump(interface_index, wanted, table), parse, is_found)
-		.map([&](int) { return gateway; });
+		.transform([&](int) { return gateway; });
 }
 
 class KernelRoutes final : public Routes {
 public:
 	Result<std::optional<Route>> to(Address destination) override
 	{
-		return router_.route_of_host(destination).map([](const auto &found) {
+		return router_.route_of_host(destination).transform([](const auto &found) {
 			return route_of(found.hop);
 		});
 	}
 
 	Result<ForwardedRoute> forward(const routing::Packet &packet) override
 	{
-		return router_.route(packet).map([](const routing::ForwardedRoute &found) {
+		return router_.route(packet).transform([](const routing::ForwardedRoute &found) {
 			return ForwardedRoute{route_of(found.hop), found.outcome == routing::Outcome::refused,
 					      found.rule ? netlink::format_rule(*found.rule) : ""};
 		});
@@ -77,7 +77,7 @@ public:
 
 	Result<NeighbourState> neighbour(std::uint32_t interface_index, Address address) override
 	{
-		return netlink::Socket::open().map([&](netlink::Socket socket) {
+		return netlink::Socket::open().transform([&](netlink::Socket socket) {
 			const auto entry = netlink::NeighbourEntry{socket, interface_index, address}.read();
 			if (!entry || entry->state == NUD_NONE)
 				return NeighbourState::unknown;

@@ -53,7 +53,7 @@ public:
 	// The same for a packet that Neuwerk forwards, by the routing rules.
 	[[nodiscard]] virtual Result<ForwardedRoute> forward(const routing::Packet &packet)
 	{
-		return to(packet.destination).map([](std::optional<Route> route) {
+		return to(packet.destination).transform([](std::optional<Route> route) {
 			return ForwardedRoute{std::move(route)};
 		});
 	}

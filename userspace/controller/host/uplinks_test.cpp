@@ -119,6 +119,6 @@ TEST_CASE("a wrong key snat or exempt is refused with its cause")
 	for (const auto &each : cases) {
 		const auto config = parse_config(uplinks_file(each.second, each.dataplane));
 		const std::string said = config ? "accepted" : config.error().what;
-		CHECK_MESSAGE(said.find(each.cause) != std::string::npos, said);
+		CHECK_MESSAGE(said.contains(each.cause), said);
 	}
 }

@@ -11,7 +11,7 @@ namespace neuwerk::migration {
 
 namespace {
 
-tl::unexpected<Error> differs(std::string_view file, std::string_view what)
+std::unexpected<Error> differs(std::string_view file, std::string_view what)
 {
 	return fail(
 		ErrorKind::invalid_argument,
@@ -75,7 +75,7 @@ Result<> compare_item(const Item &item, const state::Store &store, const crypto:
 {
 	const auto record = store.get(item.key);
 	if (!record)
-		return tl::unexpected(record.error());
+		return std::unexpected(record.error());
 	if (!*record)
 		return differs(item.file, text("there is no record ", item.key));
 	if ((*record)->value == item.value)
@@ -97,7 +97,7 @@ Result<> compare_policy(const Plan &plan, const PolicyParts &parts)
 		return {};
 	const auto standing = parts.standing();
 	if (!standing)
-		return tl::unexpected(standing.error());
+		return std::unexpected(standing.error());
 	const api::PolicyRecord &old = *plan.policy;
 	const auto field = [&](std::string_view name, const std::string &there, const std::string &here) {
 		return there == here
@@ -128,7 +128,7 @@ Result<> compare_extent(const Plan &plan, const std::string &directory, const st
 			continue;
 		const auto records = store.list(kind.key);
 		if (!records)
-			return tl::unexpected(records.error());
+			return std::unexpected(records.error());
 		for (const state::Record &record : *records)
 			if (!record.key.starts_with(records::key::token_uses) && !known.contains(record.key))
 				return differs(directory, text("it has nothing for record ", record.key));

@@ -84,7 +84,7 @@ Result<std::optional<Marker>> load_marker(Files &files, const std::string &path)
 	if (!content && content.error().kind == ErrorKind::not_found)
 		return std::nullopt;
 	if (!content)
-		return tl::unexpected(content.error());
+		return std::unexpected(content.error());
 	// The earlier implementation's own, say: that it is there is what counts.
 	return marker_of(*content).value_or(Marker{});
 }

@@ -64,17 +64,17 @@ Result<> TakeOver::verify()
 	if (!order_.verify || !is_there(order_.source))
 		return {};
 	if (const auto led = store_.read_barrier(); !led) // a member may lag behind
-		return tl::unexpected(led.error());
+		return std::unexpected(led.error());
 	const auto plan = read_plan(directory_, order_, sealing_);
 	if (!plan)
-		return tl::unexpected(plan.error());
+		return std::unexpected(plan.error());
 	return compare(*plan, order_, store_, sealing_);
 }
 
 Result<Report> TakeOver::skip(std::string reason)
 {
 	if (const auto same = verify(); !same)
-		return tl::unexpected(same.error());
+		return std::unexpected(same.error());
 	Report report;
 	report.skipped_reason = std::move(reason);
 	return report;
@@ -83,9 +83,9 @@ Result<Report> TakeOver::skip(std::string reason)
 Result<Report> TakeOver::finish(const Marker &marker)
 {
 	if (const auto same = verify(); !same)
-		return tl::unexpected(same.error());
+		return std::unexpected(same.error());
 	if (const auto saved = save_marker(files_, order_.marker_path, marker); !saved)
-		return tl::unexpected(saved.error());
+		return std::unexpected(saved.error());
 	(void)files_.remove(forcing_path()); // what stays says nothing beside the marker
 	return marker.report;
 }
@@ -95,7 +95,7 @@ Result<std::optional<std::string>> TakeOver::occupant()
 {
 	const auto policy = order_.policy.standing();
 	if (!policy)
-		return tl::unexpected(policy.error());
+		return std::unexpected(policy.error());
 	if (policy->revision > 0)
 		return "a policy";
 	for (const auto &[prefix, what] :
@@ -108,7 +108,7 @@ Result<std::optional<std::string>> TakeOver::occupant()
 			continue;
 		const auto records = store_.list(prefix);
 		if (!records)
-			return tl::unexpected(records.error());
+			return std::unexpected(records.error());
 		if (!records->empty())
 			return what;
 	}
@@ -122,9 +122,9 @@ Result<Report> TakeOver::keep_own()
 	const auto accounts = store_.list(records::key::accounts);
 	const auto tokens = store_.list(records::key::tokens);
 	if (!policy || !accounts || !tokens)
-		return tl::unexpected(!policy     ? policy.error()
-				      : !accounts ? accounts.error()
-						  : tokens.error());
+		return std::unexpected(!policy     ? policy.error()
+				       : !accounts ? accounts.error()
+						   : tokens.error());
 	Report report;
 	if (policy->revision == 0 && accounts->empty()) {
 		report.skipped_reason =
@@ -158,7 +158,7 @@ Result<std::vector<state::Operation>> TakeOver::records_of(const Plan &plan)
 			continue;
 		const auto records = store_.list(kind.key);
 		if (!records)
-			return tl::unexpected(records.error());
+			return std::unexpected(records.error());
 		for (const state::Record &record : *records)
 			if (!known.contains(record.key))
 				operations.push_back(state::erase(record.key));
@@ -170,12 +170,12 @@ Result<> TakeOver::write(const Plan &plan, const Marker &marker)
 {
 	auto records = records_of(plan);
 	if (!records)
-		return tl::unexpected(records.error());
+		return std::unexpected(records.error());
 	std::vector<state::Operation> last;
 	if (plan.policy) {
 		auto changes = order_.policy.changes(*plan.policy);
 		if (!changes)
-			return tl::unexpected(changes.error());
+			return std::unexpected(changes.error());
 		last = std::move(*changes);
 	}
 	last.push_back(state::put(std::string(records::key::migration), to_json(marker)));
@@ -186,11 +186,11 @@ Result<> TakeOver::write(const Plan &plan, const Marker &marker)
 		records->erase(records->begin(), end);
 		part.push_back(state::put(std::string(records::key::migration), begun));
 		if (const auto written = store_.write({std::move(part), actor}); !written)
-			return tl::unexpected(written.error());
+			return std::unexpected(written.error());
 	}
 	last.insert(last.end(), records->begin(), records->end());
 	const auto written = store_.write({std::move(last), actor});
-	return written ? Result<>{} : tl::unexpected(written.error());
+	return written ? Result<>{} : std::unexpected(written.error());
 }
 
 Result<Report> TakeOver::migrate()
@@ -201,7 +201,7 @@ Result<Report> TakeOver::migrate()
 			    text("migration: ", plan.error().what, " (nothing was taken over)"));
 	const auto keys = store_.get(records::key::signing_keys);
 	if (!keys)
-		return tl::unexpected(keys.error());
+		return std::unexpected(keys.error());
 	Report &report = plan->report;
 	report.migrated = true;
 	if (report.api_keyset_source.empty())
@@ -213,9 +213,9 @@ Result<Report> TakeOver::migrate()
 			    .report = report};
 	if (order_.force)
 		if (const auto said = save_marker(files_, forcing_path(), marker); !said)
-			return tl::unexpected(said.error());
+			return std::unexpected(said.error());
 	if (const auto written = write(*plan, marker); !written)
-		return tl::unexpected(written.error());
+		return std::unexpected(written.error());
 	return finish(marker);
 }
 
@@ -232,7 +232,7 @@ Result<Report> TakeOver::run()
 		return Report{};
 	const auto marker = load_marker(files_, order_.marker_path);
 	if (!marker)
-		return tl::unexpected(marker.error());
+		return std::unexpected(marker.error());
 	if (*marker)
 		(void)files_.remove(forcing_path());
 	if (*marker && !order_.force)
@@ -242,12 +242,12 @@ Result<Report> TakeOver::run()
 			text("migration marker present, of a forced one: remove cluster.migrate_force, or ",
 			     order_.marker_path, " to force it again"));
 	if (const auto led = store_.read_barrier(); !led)
-		return tl::unexpected(led.error());
+		return std::unexpected(led.error());
 	if (!is_there(order_.source))
 		return keep_own();
 	const auto progress = store_.get(records::key::migration);
 	if (!progress)
-		return tl::unexpected(progress.error());
+		return std::unexpected(progress.error());
 	const auto done = *progress ? marker_of((*progress)->value) : std::nullopt;
 	if (order_.force)
 		return done && is_forced_here(*done) ? finish(*done) : migrate();
@@ -255,7 +255,7 @@ Result<Report> TakeOver::run()
 		return done ? finish(*done) : migrate();
 	const auto found = occupant();
 	if (!found)
-		return tl::unexpected(found.error());
+		return std::unexpected(found.error());
 	if (!*found)
 		return migrate();
 	if (!order_.in_cluster)
@@ -276,7 +276,7 @@ Result<Plan> read_plan(const OldDirectory &directory, const Order &order, const 
 	for (const auto read : {read_keys, read_policy, read_accounts, read_tokens, read_http_ca,
 				read_intercept_ca, read_integrations, read_sso_providers, read_settings})
 		if (const auto done = read(reading); !done)
-			return tl::unexpected(done.error());
+			return std::unexpected(done.error());
 	return std::move(reading.plan);
 }
 

@@ -22,7 +22,7 @@ public:
 	}
 	Result<> write_synced(const std::string &path, std::string_view) override
 	{
-		return tl::unexpected(system_error("write", path, 28));
+		return std::unexpected(system_error("write", path, 28));
 	}
 	Result<> rename(const std::string &from, const std::string &to) override
 	{

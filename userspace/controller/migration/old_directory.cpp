@@ -47,7 +47,7 @@ std::optional<std::string> envelope_of(const json::value &value)
 
 } // namespace
 
-tl::unexpected<Error> damaged(std::string_view path, std::string_view why)
+std::unexpected<Error> damaged(std::string_view path, std::string_view why)
 {
 	return fail(ErrorKind::corrupt, text(path, ": ", why));
 }
@@ -69,7 +69,7 @@ Result<std::optional<std::string>> OldDirectory::read(const std::string &path) c
 		return std::move(*content);
 	if (content.error().kind == ErrorKind::not_found)
 		return std::nullopt;
-	return tl::unexpected(std::move(content.error()));
+	return std::unexpected(std::move(content.error()));
 }
 
 Result<std::optional<JsonFile>> OldDirectory::object(std::string_view name) const
@@ -77,7 +77,7 @@ Result<std::optional<JsonFile>> OldDirectory::object(std::string_view name) cons
 	const std::string path = text(source_.state, '/', name);
 	const auto content = read(path);
 	if (!content)
-		return tl::unexpected(content.error());
+		return std::unexpected(content.error());
 	if (!*content)
 		return std::nullopt;
 	boost::system::error_code error;
@@ -106,13 +106,13 @@ Result<std::vector<JsonFile>> OldDirectory::objects(std::string_view directory) 
 	if (error == std::errc::no_such_file_or_directory)
 		return std::vector<JsonFile>();
 	if (error)
-		return tl::unexpected(system_error("read directory", path, error.value()));
+		return std::unexpected(system_error("read directory", path, error.value()));
 	std::ranges::sort(names);
 	std::vector<JsonFile> files;
 	for (const std::string &name : names) {
 		auto file = object(text(directory, '/', name));
 		if (!file)
-			return tl::unexpected(file.error());
+			return std::unexpected(file.error());
 		if (*file)
 			files.push_back(std::move(**file));
 	}
@@ -143,7 +143,7 @@ Result<crypto::SealingKey> OldDirectory::secret_key(std::string_view directory) 
 	for (const std::string &path : {own, source_.state + "/secret.key"}) {
 		auto secret = read(path);
 		if (!secret)
-			return tl::unexpected(secret.error());
+			return std::unexpected(secret.error());
 		if (*secret && (*secret)->size() != secret_bytes)
 			return damaged(path, text((*secret)->size(), " bytes, not ", secret_bytes,
 						  ": restore it from a backup"));
@@ -165,7 +165,7 @@ Result<std::string> OldDirectory::secret(const JsonFile &file, std::string_view 
 		return damaged(file.path, text(member, ": no envelope of kid, salt, nonce and ciphertext"));
 	const auto key = secret_key(directory);
 	if (!key)
-		return tl::unexpected(key.error());
+		return std::unexpected(key.error());
 	auto opened = crypto::unseal(*key, *envelope);
 	if (!opened)
 		return damaged(file.path, text(member, ": ", opened.error().what, " (looked for in ",

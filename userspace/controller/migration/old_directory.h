@@ -20,7 +20,7 @@ struct JsonFile {
 };
 
 // "<path>: <why>", corrupt.
-[[nodiscard]] tl::unexpected<Error> damaged(std::string_view path, std::string_view why);
+[[nodiscard]] std::unexpected<Error> damaged(std::string_view path, std::string_view why);
 
 class OldDirectory {
 public:

@@ -187,7 +187,7 @@ public:
 				.standing = [this]() -> Result<api::PolicyRecord> {
 					const auto record = store->get("policy/state");
 					if (!record)
-						return tl::unexpected(record.error());
+						return std::unexpected(record.error());
 					api::PolicyRecord standing;
 					if (!*record)
 						return standing;

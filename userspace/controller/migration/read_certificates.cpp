@@ -13,7 +13,7 @@ Result<bool> add_ca(Reading &reading, std::string_view what, api::CaKeys keys,
 {
 	const auto ca = api::read_ca(reading.directory.files(), what, certificate_path, key_path);
 	if (!ca)
-		return tl::unexpected(ca.error());
+		return std::unexpected(ca.error());
 	if (!*ca)
 		return false;
 	auto records = api::ca_records(keys, **ca, reading.sealing);
@@ -36,7 +36,7 @@ Result<> read_http_ca(Reading &reading)
 	const std::string key_path = reading.order.source.tls + "/ca.key";
 	const auto key = reading.directory.read(key_path);
 	if (!key)
-		return tl::unexpected(key.error());
+		return std::unexpected(key.error());
 	if (!*key && !reading.order.in_cluster)
 		return {};
 	if (!*key)
@@ -49,7 +49,7 @@ Result<> read_http_ca(Reading &reading)
 	const auto added =
 		add_ca(reading, "http tls", api::http_ca, reading.order.source.ca_certificate, key_path);
 	if (!added)
-		return tl::unexpected(added.error());
+		return std::unexpected(added.error());
 	reading.plan.report.http_ca_seeded = *added;
 	return {};
 }
@@ -59,7 +59,7 @@ Result<> read_intercept_ca(Reading &reading)
 	const std::string stem = reading.order.source.tls + "/intercept-ca";
 	const auto added = add_ca(reading, "tls intercept", api::intercept_ca, stem + ".crt", stem + ".key");
 	if (!added)
-		return tl::unexpected(added.error());
+		return std::unexpected(added.error());
 	reading.plan.report.intercept_ca_seeded = *added;
 	return {};
 }

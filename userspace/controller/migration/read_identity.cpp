@@ -41,7 +41,7 @@ Result<> complete(std::vector<JsonFile> &files)
 	for (JsonFile &file : files) {
 		const auto created_ms = time_of(file, "created_at");
 		if (!created_ms)
-			return tl::unexpected(created_ms.error());
+			return std::unexpected(created_ms.error());
 		order.emplace_back(created_ms->value_or(0), file.path, &file);
 	}
 	std::ranges::sort(order);
@@ -77,7 +77,7 @@ Result<> read_keys(Reading &reading)
 	const std::string path = reading.order.source.tls + "/api-auth.json";
 	const auto content = reading.directory.read(path);
 	if (!content)
-		return tl::unexpected(content.error());
+		return std::unexpected(content.error());
 	if (!*content)
 		return {};
 	const auto keys = identity::import_keyset(**content, reading.sealing);
@@ -93,14 +93,14 @@ Result<> read_accounts(Reading &reading)
 {
 	const auto index = reading.directory.object("service-accounts/index.json");
 	if (!index)
-		return tl::unexpected(index.error());
+		return std::unexpected(index.error());
 	if (*index)
 		if (const auto whole = reading.directory.check_index(**index, "accounts", accounts_directory);
 		    !whole)
 			return whole;
 	auto files = reading.directory.objects(accounts_directory);
 	if (!files)
-		return tl::unexpected(files.error());
+		return std::unexpected(files.error());
 	const auto completed = check_count(text(reading.order.source.state, '/', accounts_directory),
 					   files->size(), identity::account_limit_count)
 				       .and_then([&] { return complete(*files); });
@@ -122,14 +122,14 @@ Result<> read_tokens(Reading &reading)
 {
 	const auto indices = reading.directory.objects(text(tokens_directory, "/index"));
 	if (!indices)
-		return tl::unexpected(indices.error());
+		return std::unexpected(indices.error());
 	for (const JsonFile &index : *indices)
 		if (const auto whole = reading.directory.check_index(index, "tokens", tokens_directory);
 		    !whole)
 			return whole;
 	auto files = reading.directory.objects(tokens_directory);
 	if (!files)
-		return tl::unexpected(files.error());
+		return std::unexpected(files.error());
 	const auto completed = check_count(text(reading.order.source.state, '/', tokens_directory),
 					   files->size(), identity::token_limit_count)
 				       .and_then([&] { return complete(*files); });
@@ -139,7 +139,7 @@ Result<> read_tokens(Reading &reading)
 		const auto ends_ms = time_of(file, "expires_at");
 		const auto used_ms = time_of(file, "last_used_at");
 		if (!ends_ms || !used_ms)
-			return tl::unexpected(ends_ms ? used_ms.error() : ends_ms.error());
+			return std::unexpected(ends_ms ? used_ms.error() : ends_ms.error());
 		if (*ends_ms)
 			file.content["expires_s"] = **ends_ms / ms_per_s;
 		const auto token = identity::token_of(record_of(file));

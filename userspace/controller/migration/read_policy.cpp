@@ -30,7 +30,7 @@ Result<> refuse_first_versions(const OldDirectory &directory)
 {
 	const auto active = directory.object("local-policy-store/active.json");
 	if (!active)
-		return tl::unexpected(active.error());
+		return std::unexpected(active.error());
 	if (*active)
 		return damaged((*active)->path,
 			       text("there without ", policy_name,
@@ -45,7 +45,7 @@ Result<> read_policy(Reading &reading)
 {
 	const auto file = reading.directory.object(policy_name);
 	if (!file)
-		return tl::unexpected(file.error());
+		return std::unexpected(file.error());
 	if (!*file)
 		return refuse_first_versions(reading.directory);
 	const JsonFile &found = **file;

@@ -15,12 +15,12 @@ Result<> read_integrations(Reading &reading)
 {
 	auto files = reading.directory.objects("integrations/integrations");
 	if (!files)
-		return tl::unexpected(files.error());
+		return std::unexpected(files.error());
 	for (JsonFile &file : *files) {
 		const auto token = reading.directory.secret(
 			file, "integrations", "service_account_token_envelope", "service_account_token");
 		if (!token)
-			return tl::unexpected(token.error());
+			return std::unexpected(token.error());
 		file.content["token_envelope"] = crypto::seal(reading.sealing, *token);
 		auto integration = records::integration_of(file.path, json::serialize(file.content));
 		if (!integration)
@@ -43,12 +43,12 @@ Result<> read_sso_providers(Reading &reading)
 {
 	auto files = reading.directory.objects("sso/providers");
 	if (!files)
-		return tl::unexpected(files.error());
+		return std::unexpected(files.error());
 	for (JsonFile &file : *files) {
 		const auto secret =
 			reading.directory.secret(file, "sso", "client_secret_envelope", "client_secret");
 		if (!secret)
-			return tl::unexpected(secret.error());
+			return std::unexpected(secret.error());
 		file.content["client_secret_envelope"] = crypto::seal(reading.sealing, *secret);
 		const auto provider = records::sso_provider_of(file.path, json::serialize(file.content));
 		if (!provider)

@@ -16,7 +16,7 @@ Result<> read_performance_mode(Reading &reading)
 {
 	const auto file = reading.directory.object("settings/performance-mode.json");
 	if (!file)
-		return tl::unexpected(file.error());
+		return std::unexpected(file.error());
 	if (!*file)
 		return {};
 	const json::value *enabled = (*file)->content.if_contains("enabled");
@@ -51,7 +51,7 @@ Result<> read_threat_intel(Reading &reading)
 {
 	const auto file = reading.directory.object("settings/threat-intel.json");
 	if (!file)
-		return tl::unexpected(file.error());
+		return std::unexpected(file.error());
 	warn_of_stopped_feeds(*file ? (*file)->content : json::object(), reading.plan.report);
 	if (!*file)
 		return {};
@@ -67,7 +67,7 @@ Result<> read_silences(Reading &reading)
 {
 	const auto file = reading.directory.object("settings/threat-intel-silences.json");
 	if (!file)
-		return tl::unexpected(file.error());
+		return std::unexpected(file.error());
 	if (!*file)
 		return {};
 	const json::value *items = (*file)->content.if_contains("items");

@@ -35,14 +35,14 @@ TEST_CASE_FIXTURE(ControllerFixture,
 
 	const auto closed = write(deny_all);
 	REQUIRE(closed);
-	CHECK(closed->record.document.find(R"("name":"dns")") != std::string::npos);
+	CHECK(closed->record.document.contains(R"("name":"dns")"));
 	REQUIRE(closed->warnings.size() == 1);
 	CHECK(closed->warnings[0].starts_with("inherited policy test 'dns' fails: expected allow, but "));
 	CHECK_FALSE(is_open());
 
 	REQUIRE(write(R"({"default_policy":"deny","source_groups":[],"tests":[]})"));
 	REQUIRE(write(allow_all));
-	CHECK(repository.state.record.document.find("expect") == std::string::npos);
+	CHECK(!repository.state.record.document.contains("expect"));
 }
 
 TEST_CASE_FIXTURE(ControllerFixture,
@@ -54,7 +54,7 @@ TEST_CASE_FIXTURE(ControllerFixture,
 	sent.replace(sent.find("allow"), 5, "deny");
 	const auto refused = write(sent);
 	REQUIRE_FALSE(refused);
-	CHECK(refused.error().what.find("revision") == std::string::npos);
+	CHECK(!refused.error().what.contains("revision"));
 }
 
 TEST_CASE_FIXTURE(ControllerFixture, "a YAML document and a reset inherit no keys")

@@ -36,7 +36,7 @@ Result<> CurrentDocument::load()
 {
 	if (!record_.document.empty())
 		return {};
-	return repository_->at(record_.revision).map([&](api::PolicyRecord &&stored) {
+	return repository_->at(record_.revision).transform([&](api::PolicyRecord &&stored) {
 		record_.document = std::move(stored.document);
 		record_.yaml = std::move(stored.yaml);
 	});
@@ -65,7 +65,7 @@ Result<policy::StoredSize> CurrentDocument::stored_size()
 		return policy::StoredSize{record_.delta.bytes, record_.delta.values};
 	if (record_.document.empty() && summary())
 		return summary()->size;
-	return load().map([&] { return stored_size_of(record_.document); });
+	return load().transform([&] { return stored_size_of(record_.document); });
 }
 
 } // namespace neuwerk::daemon

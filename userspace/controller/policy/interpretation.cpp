@@ -86,7 +86,7 @@ std::optional<policy::Accepted> unchanged_reading(const Submitted &submitted, co
 	return found;
 }
 
-tl::unexpected<Error> needs_upgrade(std::string_view why)
+std::unexpected<Error> needs_upgrade(std::string_view why)
 {
 	return fail(ErrorKind::conflict, text("upgrade the remaining members and data planes first: ", why));
 }
@@ -160,7 +160,7 @@ Result<Interpreted> interpret(std::string_view document, policy::Syntax syntax, 
 	if (accepted && language != policy::language_version)
 		accepted = with_language_1_meanings(std::move(*accepted), before);
 	if (!accepted)
-		return tl::unexpected(accepted.error());
+		return std::unexpected(accepted.error());
 	if (before)
 		add_changed_meanings(before->policy, *accepted);
 	return Interpreted{std::move(*accepted), language};

@@ -62,9 +62,8 @@ struct Upgraded : ControllerFixture {
 
 bool warns(const PolicyWritten &written, std::string_view part)
 {
-	return std::ranges::any_of(written.warnings, [&](const std::string &each) {
-		return each.find(part) != std::string::npos;
-	});
+	return std::ranges::any_of(written.warnings,
+				   [&](const std::string &each) { return each.contains(part); });
 }
 
 } // namespace
@@ -120,7 +119,7 @@ TEST_CASE_FIXTURE(Upgraded, "revisions stay in language 1 until every data plane
 	CHECK(warns(*written, "older release"));
 	CHECK(is_open());
 	CHECK(stored().language == 1);
-	CHECK((stored().document + stored().yaml).find("allow_in_audit") == std::string::npos);
+	CHECK(!(stored().document + stored().yaml).contains("allow_in_audit"));
 	CHECK(records.at(2).value().document == written->record.document);
 	for (const std::string &refused :
 	     {watching_document("allow_in_audit: false, "),
@@ -147,7 +146,7 @@ TEST_CASE_FIXTURE(Upgraded,
 	CHECK_FALSE(apply(file));
 	const auto written = apply(file, "file");
 	REQUIRE(written);
-	CHECK(written->record.document.find(R"("enabled":false)") != std::string::npos);
+	CHECK(written->record.document.contains(R"("enabled":false)"));
 	CHECK_FALSE(is_open());
 	CHECK(control->converted_openings().at(0).starts_with("rule 'g/bank' is disabled"));
 	CHECK(apply(file, "file").value().unchanged);

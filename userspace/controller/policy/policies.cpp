@@ -44,13 +44,13 @@ Result<PolicyRecord> Policies::policy()
 Result<std::vector<PolicyRecord>> Policies::policy_history()
 {
 	const auto records = repository();
-	return records ? (*records)->history() : tl::unexpected(records.error());
+	return records ? (*records)->history() : std::unexpected(records.error());
 }
 
 Result<PolicyRecord> Policies::policy_at(std::uint64_t revision)
 {
 	const auto records = repository();
-	return records ? (*records)->at(revision) : tl::unexpected(records.error());
+	return records ? (*records)->at(revision) : std::unexpected(records.error());
 }
 
 Result<PolicyReview> Policies::validate_policy(const std::string &document, bool is_yaml, bool is_by_hand)
@@ -74,7 +74,7 @@ Result<std::string> Policies::with_defaults(std::string document)
 				  .writer = policy::Writer::record,
 				  .binds_strictly = config.binds_strictly};
 	return interpret(document, policy::syntax_of(document), terms, current, records)
-		.map([](Interpreted &&accepted) { return std::move(accepted.stored); });
+		.transform([](Interpreted &&accepted) { return std::move(accepted.stored); });
 }
 
 template <typename Task>

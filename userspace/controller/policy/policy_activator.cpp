@@ -17,7 +17,7 @@ namespace {
 // The balancer's addresses are on no data port, but packets to them are for this host too.
 Result<dataplane::Settings> datapath_settings(const Config &config, const Facts &facts)
 {
-	return settings_of(config.dataplane, facts).map([&](dataplane::Settings settings) {
+	return settings_of(config.dataplane, facts).transform([&](dataplane::Settings settings) {
 		for (const Address &address : config.of<BalancerAddresses>().all)
 			if (std::ranges::count(settings.own_addresses, address) == 0)
 				settings.own_addresses.push_back(address);
@@ -138,7 +138,7 @@ Result<> PolicyActivator::fall_back(const Confirmation &overdue)
 			return publish(std::move(effective), compiler_.config.policy, compiler_.facts,
 				       {record->revision, record->id});
 		})
-		.map([&] {
+		.transform([&] {
 			pending_.reset();
 			has_fallen_back_ = true;
 			last_error_ = text("revision ", overdue.revision,
@@ -242,7 +242,7 @@ Result<PolicyActivator::FilledBank> PolicyActivator::fill(const policy::Compiled
 {
 	filled_for_ = std::move(compiled_for);
 	const FilledBank bank{deps_.enforcer.generation() + 1, ++fill_count_};
-	return deps_.enforcer.prepare(compiled, bank.generation).map([&] { return bank; });
+	return deps_.enforcer.prepare(compiled, bank.generation).transform([&] { return bank; });
 }
 
 // The revision is committed, so a failure is retried and not returned. During the commit, the control thread

@@ -26,7 +26,7 @@ void PolicyCacheSync::restore()
 	**copy = policy::from_stored(std::move(**copy));
 	auto policy = policy::parse(**copy, policy::Syntax::json);
 	const auto published = policy ? activator_.reconfigure(std::move(*policy), compiler_.config.policy)
-				      : tl::unexpected(policy.error());
+				      : std::unexpected(policy.error());
 	if (!published) {
 		log::error(text(deps_.copy.path(), ": ", published.error().what,
 				"; the pinned policy stays active until the records are read"));
@@ -84,7 +84,7 @@ std::function<Result<>()> PolicyCacheSync::write_task() const
 		const PolicyRecord &whole = record.document.empty() ? loaded : record;
 		const bool is_verbatim = whole.mode == "enforce";
 		const auto copy = is_verbatim ? Result<std::string>() : document_of_effect(whole, config);
-		auto done = copy ? repository->make_durable() : tl::unexpected(copy.error());
+		auto done = copy ? repository->make_durable() : std::unexpected(copy.error());
 		if (done)
 			done = deps.copy.replace(
 				policy::to_stored(is_verbatim ? whole.document : *copy, whole.language));

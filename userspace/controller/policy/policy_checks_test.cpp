@@ -41,8 +41,8 @@ TEST_CASE_FIXTURE(ControllerFixture,
 {
 	start();
 	REQUIRE(write(ssh_forward));
-	CHECK(write(allow_all).value().record.document.find("forward_to") != std::string::npos);
-	CHECK(write(R"({"inbound":[]})").value().record.document.find("forward_to") == std::string::npos);
+	CHECK(write(allow_all).value().record.document.contains("forward_to"));
+	CHECK(!write(R"({"inbound":[]})").value().record.document.contains("forward_to"));
 }
 
 TEST_CASE_FIXTURE(ControllerFixture,
@@ -50,9 +50,8 @@ TEST_CASE_FIXTURE(ControllerFixture,
 {
 	start();
 	REQUIRE(write(one_injection));
-	CHECK(write(allow_all).value().record.document.find("stand-in") != std::string::npos);
-	CHECK(write(R"({"source_groups":[],"inject":[]})").value().record.document.find("stand-in") ==
-	      std::string::npos);
+	CHECK(write(allow_all).value().record.document.contains("stand-in"));
+	CHECK(!write(R"({"source_groups":[],"inject":[]})").value().record.document.contains("stand-in"));
 }
 
 TEST_CASE_FIXTURE(ControllerFixture, "a write warns of a forwarded host service and of a missing NAT group")
@@ -63,7 +62,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "a write warns of a forwarded host service 
 	start(config);
 	const std::vector<std::string> warnings = write(ssh_forward).value().warnings;
 	REQUIRE(warnings.size() == 2);
-	CHECK(warnings[0].find("group 'mail'") != std::string::npos);
+	CHECK(warnings[0].contains("group 'mail'"));
 	CHECK(warnings[1].starts_with("inbound[0]: port 22 is in dataplane.host_services"));
 }
 

@@ -101,7 +101,7 @@ Result<> PolicyComponent::open_records(state::Store &store, std::function<bool()
 {
 	leads_ = std::move(leads);
 	records_.emplace(store);
-	return controller_.open_repository(*records_).map([this] { policies_.open(*records_); });
+	return controller_.open_repository(*records_).transform([this] { policies_.open(*records_); });
 }
 
 void PolicyComponent::on_reload(std::function<void()> hook)

@@ -97,7 +97,7 @@ Result<PolicyWritten> PolicyController::reload(const Config &fresh, const KeepsR
 	}
 	NW_TRY(current_.document.load());
 	const auto effective = NW_TRY(effective_policy(current_.state.record, fresh.policy));
-	return activator_.reconfigure(effective, fresh.policy).map([&] { return writer_.unchanged(); });
+	return activator_.reconfigure(effective, fresh.policy).transform([&] { return writer_.unchanged(); });
 }
 
 void PolicyController::retry()
@@ -129,7 +129,7 @@ bool PolicyController::needs_tick() const
 Result<std::string> PolicyController::accept(const PolicyWrite &write) const
 {
 	return prepare_policy(compiler_, current_, write, compiler_.config.policy)
-		.map([](PreparedPolicy &&prepared) { return std::move(prepared.stored); });
+		.transform([](PreparedPolicy &&prepared) { return std::move(prepared.stored); });
 }
 
 std::string PolicyController::tables_format() const
@@ -167,7 +167,7 @@ Result<> PolicyController::adopt(PolicyRecord record, const Tables &tables)
 	if (!is_imported)
 		compiled = compiler_.compile(accepted.policy);
 	if (!compiled)
-		return tl::unexpected(compiled.error());
+		return std::unexpected(compiled.error());
 	NW_TRY(activator_.install(std::move(accepted.policy), *compiled, compiler_.context(),
 				  {record.revision, record.id}));
 	record.document = std::move(accepted.stored);

@@ -77,7 +77,7 @@ TEST_CASE_FIXTURE(Edits, "a document that is unloaded during a write is still co
 	CHECK_FALSE(write("{"));
 	CHECK(control->current_record().document.empty());
 	REQUIRE(write(R"({"x-owner":"alice",)" + padded));
-	CHECK(write(allow_all).value().record.document.find("alice") != std::string::npos);
+	CHECK(write(allow_all).value().record.document.contains("alice"));
 }
 
 TEST_CASE_FIXTURE(Edits, "a policy stays enforced and editable after a large successor was refused")
@@ -114,7 +114,7 @@ TEST_CASE_FIXTURE(Edits,
 	CHECK_FALSE(is_open());
 	CHECK_FALSE(has_whole_tables());
 	CHECK(count_of(records::key::policy_documents) == 1);
-	CHECK(rule_at(2, "x").find("198.51.100.7") != std::string::npos);
+	CHECK(rule_at(2, "x").contains("198.51.100.7"));
 	CHECK(records.at(3).value().document == records.at(1).value().document);
 	REQUIRE(control->roll_back(2, "alice", ""));
 	CHECK(is_open());
@@ -169,7 +169,7 @@ TEST_CASE_FIXTURE(Edits, "an edit that is refused changes nothing")
 	CHECK(set("x", R"({"action": "perhaps"})").error().kind == ErrorKind::invalid_argument);
 	CHECK(set("x", R"({"action": "deny", "match": {"proto": "udp", "tls": {}}})")
 		      .error()
-		      .what.find("E_TLS_PROTO") != std::string::npos);
+		      .what.contains("E_TLS_PROTO"));
 	CHECK(set("x", denying, {.expected_revision = 1}).error().kind == ErrorKind::conflict);
 	enforcer.prepare_fails = true;
 	CHECK_FALSE(set("x", denying));
@@ -265,7 +265,7 @@ TEST_CASE_FIXTURE(Edits, "a document and its edits stay as long as a revision of
 	};
 	toggle(PolicyRepository::edit_limit_count + 2);
 	CHECK(count_of(records::key::policy_documents) == 2);
-	CHECK(rule_at(PolicyRepository::edit_limit_count - 40, "x").find("deny") != std::string::npos);
+	CHECK(rule_at(PolicyRepository::edit_limit_count - 40, "x").contains("deny"));
 	toggle(PolicyRepository::history_limit_count);
 	CHECK(count_of(records::key::policy_documents) == 1);
 	CHECK(count_of(records::key::policy_edits) == PolicyRepository::history_limit_count + 1);

@@ -312,7 +312,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "a copy that cannot be written is tried aga
 	files.disk_is_full = true;
 	REQUIRE(write(allow_all));
 	control->tick();
-	CHECK(control->status().last_error.find("No space left") != std::string::npos);
+	CHECK(control->status().last_error.contains("No space left"));
 	files.disk_is_full = false;
 	clock.advance(PolicyController::first_retry);
 	control->tick();

@@ -65,7 +65,7 @@ struct PolicyRetry {
 	}
 };
 
-[[nodiscard]] inline tl::unexpected<Error> in_context(std::string_view context, const Error &error)
+[[nodiscard]] inline std::unexpected<Error> in_context(std::string_view context, const Error &error)
 {
 	return fail(error.kind, text(context, ": ", error.what));
 }

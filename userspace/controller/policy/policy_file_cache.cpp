@@ -18,7 +18,7 @@ Result<std::optional<std::string>> PolicyFileCache::load()
 {
 	auto content = files_.read(path_);
 	if (!content && content.error().kind != ErrorKind::not_found)
-		return tl::unexpected(content.error());
+		return std::unexpected(content.error());
 	return content ? std::optional(std::move(*content)) : std::nullopt;
 }
 
@@ -34,7 +34,7 @@ Result<> PolicyFileCache::replace(std::string_view document)
 	if (written)
 		return {};
 	// A failed rename changed nothing, a failed directory sync may have: both end with the old document.
-	const auto restored = previous ? restore(*previous) : tl::unexpected(previous.error());
+	const auto restored = previous ? restore(*previous) : std::unexpected(previous.error());
 	if (!restored)
 		return fail(ErrorKind::internal,
 			    text(written.error().what,

@@ -131,7 +131,7 @@ TEST_CASE("a permanent disk failure is reported")
 	const auto outcome = store.replace("new");
 
 	REQUIRE_FALSE(outcome);
-	CHECK(outcome.error().what.find("could not be put back") != std::string::npos);
+	CHECK(outcome.error().what.contains("could not be put back"));
 }
 
 TEST_CASE("a power cut leaves the old or the new document whole, and the new one once it was acknowledged")

@@ -74,7 +74,7 @@ std::string to_json(const PolicyRecord &record)
 	return json::serialize(object);
 }
 
-tl::unexpected<Error> damaged(const std::string &key, std::string_view why)
+std::unexpected<Error> damaged(const std::string &key, std::string_view why)
 {
 	return fail(ErrorKind::corrupt, text("record ", key, ": damaged: ", why));
 }
@@ -173,7 +173,7 @@ Result<PolicyState> PolicyRecords::read() const
 			return std::nullopt;
 		if (added && found.record.revision != 0)
 			found.record = converted(std::move(found.record));
-		return added.map([&] { return std::optional(std::move(found)); });
+		return added.transform([&] { return std::optional(std::move(found)); });
 	});
 }
 
@@ -213,7 +213,7 @@ Result<> PolicyRecords::add_edit(PolicyRecord &record) const
 	if (record.delta.base == 0)
 		return {};
 	return value_at(numbered(edits_prefix(record.delta.base), record.revision))
-		.map([&](std::string &&edit) { record.delta.edit = std::move(edit); });
+		.transform([&](std::string &&edit) { record.delta.edit = std::move(edit); });
 }
 
 Result<> PolicyRecords::add_document(PolicyRecord &record) const
@@ -231,7 +231,8 @@ Result<> PolicyRecords::add_document(PolicyRecord &record) const
 		if (!document)
 			return damaged(key, document.error().what);
 	}
-	return std::move(document).map([&](std::string &&whole) { record.document = std::move(whole); });
+	return std::move(document).transform(
+		[&](std::string &&whole) { record.document = std::move(whole); });
 }
 
 Result<std::vector<policy::RuleEdit>> PolicyRecords::edits(const PolicyRecord &record,
@@ -274,7 +275,7 @@ Result<std::vector<PolicyRecord>> PolicyRecords::history() const
 
 Result<PolicyRecord> PolicyRecords::at(std::uint64_t revision) const
 {
-	return as_stored(revision).map(converted);
+	return as_stored(revision).transform(converted);
 }
 
 Result<PolicyRecord> PolicyRecords::as_stored(std::uint64_t revision) const
@@ -303,7 +304,8 @@ Result<> PolicyRecords::forget_old(const PolicyRecord &next, std::uint64_t neede
 		if (!revision)
 			continue;
 		// A damaged record must not block a new policy.
-		const std::uint64_t base = record_of(entry.key, entry.value).map(base_of).value_or(*revision);
+		const std::uint64_t base =
+			record_of(entry.key, entry.value).transform(base_of).value_or(*revision);
 		const bool stays = *revision == needed || *revision + history_limit_count > next.revision;
 		(stays ? bases : unneeded).insert(base);
 		if (!stays)
@@ -353,7 +355,7 @@ Result<> PolicyRecords::commit(const PolicyState &before, const PolicyRecord &ne
 {
 	auto operations = NW_TRY(changes(before, next, confirmation));
 	const auto written = store_.write({.operations = std::move(operations), .actor = next.author});
-	return written ? Result<>{} : tl::unexpected(written.error());
+	return written ? Result<>{} : std::unexpected(written.error());
 }
 
 Result<> PolicyRecords::make_durable()
@@ -372,7 +374,7 @@ Result<> PolicyRecords::confirm(const PolicyState &before, const PolicyRecord &c
 				state::erase(confirm_key), state::put(state_key, record),
 				state::put(numbered(history_prefix, confirmed.revision), record)},
 		 .actor = actor});
-	return written ? Result<>{} : tl::unexpected(written.error());
+	return written ? Result<>{} : std::unexpected(written.error());
 }
 
 } // namespace neuwerk::daemon

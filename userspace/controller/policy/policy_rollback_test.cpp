@@ -142,7 +142,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "a failed automatic rollback is retried unt
 	repository.commit_fails = true;
 	pass(60);
 	CHECK_FALSE(is_open());
-	CHECK(control->status().last_error.find("is not back yet") != std::string::npos);
+	CHECK(control->status().last_error.contains("is not back yet"));
 	repository.commit_fails = false;
 	pass(1);
 	CHECK(is_open());
@@ -191,7 +191,7 @@ TEST_CASE_FIXTURE(ControllerFixture, "the legacy routes name, audit, disable and
 	CHECK(created->record.mode == "audit");
 	CHECK(is_open()); // audited: the deny of default_policy only reports
 	control->tick();
-	CHECK(files.content.at(copy_path).find(R"("default_policy": "allow")") != std::string::npos);
+	CHECK(files.content.at(copy_path).contains(R"("default_policy": "allow")"));
 
 	named.name = " edge ";
 	named.mode = "disabled";

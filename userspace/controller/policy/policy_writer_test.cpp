@@ -37,7 +37,7 @@ TEST_CASE("the control thread runs while a task waits, and the task sees its cha
 				return {};
 			});
 		});
-		return waited ? Result<int>(state) : tl::unexpected(waited.error());
+		return waited ? Result<int>(state) : std::unexpected(waited.error());
 	});
 	CHECK(answer == 2);
 }

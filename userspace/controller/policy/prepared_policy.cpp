@@ -40,7 +40,7 @@ PolicyTests failing_tests_of(const PolicyRecord &record, const PolicyRepository 
 					    : PolicyRecord();
 	return policy::parse((record.document.empty() ? loaded : record).document, policy::Syntax::json)
 		.and_then([&](const model::Policy &written) {
-			return compile(written).map([&](const policy::CompiledPolicy &compiled) {
+			return compile(written).transform([&](const policy::CompiledPolicy &compiled) {
 				return failing_tests(written, compiled);
 			});
 		})
@@ -167,7 +167,7 @@ Result<PolicyReview> review_policy(const PolicyCompiler &compiler, const Current
 	if (!accepted && accepted.error().kind == ErrorKind::conflict)
 		return PolicyReview{.warnings = {}, .not_enforceable = {accepted.error().what}};
 	if (!accepted)
-		return tl::unexpected(accepted.error());
+		return std::unexpected(accepted.error());
 	PolicyReview review{.warnings = texts_of(accepted->warnings), .not_enforceable = {}};
 	const auto compiled = compiler.compile(accepted->policy);
 	if (!compiled) {

@@ -387,7 +387,7 @@ void RevisionWriter::roll_back_unconfirmed()
 							 " was not confirmed in time: back to revision ",
 							 over.previous_revision),
 						    "confirm-timeout"))
-			 : tl::unexpected(previous.error());
+			 : std::unexpected(previous.error());
 	if (!returned) {
 		activator_.set_last_error(text("revision ", over.revision,
 					       " was not confirmed and the previous policy is not back yet: ",
@@ -451,7 +451,7 @@ Result<> RevisionWriter::confirm(const std::string &author, const std::string &r
 {
 	catch_up();
 	if (const auto before = confirmed_before(request); !before)
-		return tl::unexpected(before.error());
+		return std::unexpected(before.error());
 	else if (*before)
 		return {};
 	if (!current_.repository || !current_.state.confirmation)
@@ -480,7 +480,7 @@ Result<> RevisionWriter::reset(const std::string &id, const std::string &author,
 		write.message = text("deleted policy ", *current_.state.record.name);
 		return apply(write, compiler_.config.policy);
 	});
-	return written ? Result<>{} : tl::unexpected(written.error());
+	return written ? Result<>{} : std::unexpected(written.error());
 }
 
 } // namespace neuwerk::daemon

@@ -38,7 +38,7 @@ bool means_the_same(const model::Policy &policy, const policy::RuleChange &chang
 bool replaces_converted_rule(const model::Policy &policy, const policy::RuleEdit &edit)
 {
 	const auto &[group, from, to] = edit.places;
-	return edit.rule.find(policy::conversion_note) != std::string::npos ||
+	return edit.rule.contains(policy::conversion_note) ||
 	       (from && policy.source_groups[group].rules[*from].is_converted.is_so);
 }
 
@@ -123,7 +123,7 @@ Result<PreparedEdit> RuleEditor::prepare_edit(const policy::RuleEdit &edit) cons
 	auto change = NW_TRY(policy::read_change(activator_.enforced()->get(), edit));
 	return activator_.tables()
 		->after(activator_.enforced()->get(), change, compiler_.budget())
-		.map([&](policy::Editor::Step &&step) {
+		.transform([&](policy::Editor::Step &&step) {
 			return PreparedEdit{std::move(change), std::move(step)};
 		});
 }

@@ -114,9 +114,9 @@ Result<Download> Backups::take(state::Store &store, BackupMetadata facts, const 
 	Fd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
 	NW_TRY(files.remove(path));
 	if (!end || !content || !file)
-		return tl::unexpected(!end       ? end.error()
-				      : !content ? content.error()
-						 : Error{ErrorKind::internal, "backup: the copy is gone"});
+		return std::unexpected(!end       ? end.error()
+				       : !content ? content.error()
+						  : Error{ErrorKind::internal, "backup: the copy is gone"});
 	facts.index = end->index;
 	facts.term = end->term;
 	const std::uint64_t bytes = content->view().size();

@@ -75,7 +75,7 @@ std::string as_part(std::string_view name, std::string_view content, std::int64_
 		    padding_of(content.size()));
 }
 
-tl::unexpected<Error> altered(std::string_view what)
+std::unexpected<Error> altered(std::string_view what)
 {
 	return fail(ErrorKind::corrupt,
 		    text("backup: ", what,
@@ -124,7 +124,7 @@ private:
 		rest_.remove_prefix(bytes);
 		return taken;
 	}
-	static tl::unexpected<Error> torn(std::string_view where)
+	static std::unexpected<Error> torn(std::string_view where)
 	{
 		return fail(ErrorKind::corrupt,
 			    text("backup: the file is truncated in ", where, ": copy it again"));

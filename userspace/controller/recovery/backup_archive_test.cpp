@@ -86,7 +86,7 @@ TEST_CASE("one altered byte at any position invalidates the archive")
 		if (read_backup(altered))
 			FAIL("byte ", i, " may be altered");
 	}
-	CHECK(refusal_of(archive.bytes + '\0').find("altered") != std::string::npos);
+	CHECK(refusal_of(archive.bytes + '\0').contains("altered"));
 }
 
 TEST_CASE("a truncated archive of any length is refused and reported as truncated")
@@ -97,7 +97,7 @@ TEST_CASE("a truncated archive of any length is refused and reported as truncate
 			FAIL(bytes, " bytes are enough");
 	CHECK(refusal_of(std::string_view(archive.bytes).substr(0, 4'000)) ==
 	      "backup: the file is truncated in state.db: copy it again");
-	CHECK(refusal_of("PK").find("not a backup file") != std::string::npos);
+	CHECK(refusal_of("PK").contains("not a backup file"));
 }
 
 TEST_CASE("the wrong token file does not decrypt a backup, and the error names the missing token")
@@ -121,7 +121,7 @@ TEST_CASE("a backup that was written without the root key is refused")
 	REQUIRE(backup);
 	const auto opened = open_backup(*backup, {{archive.token}, {}});
 	REQUIRE_FALSE(opened);
-	CHECK(opened.error().what.find("was not written by a node of this cluster") != std::string::npos);
+	CHECK(opened.error().what.contains("was not written by a node of this cluster"));
 }
 
 TEST_CASE("a newer format is reported before the rest is parsed")

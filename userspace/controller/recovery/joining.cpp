@@ -20,7 +20,7 @@ namespace {
 
 constexpr std::string_view aside_infix = ".before-join-";
 
-tl::unexpected<Error> ask_for_choice(const std::string &store, const std::string &made)
+std::unexpected<Error> ask_for_choice(const std::string &store, const std::string &made)
 {
 	return fail(ErrorKind::invalid_argument,
 		    text("join: this node has records of its own, which cannot be merged into a cluster: ",
@@ -36,7 +36,7 @@ Result<> keep_marker(Files &files, const std::string &from, const std::string &t
 	const auto marker = files.read(from);
 	if (!marker)
 		return marker.error().kind == ErrorKind::not_found ? Result<>()
-								   : tl::unexpected(marker.error());
+								   : std::unexpected(marker.error());
 	NW_TRY(make_private_directory(directory_of(to)));
 	return write_whole(files, to, *marker);
 }
@@ -97,7 +97,7 @@ Result<ClusterConfig> Joining::settle()
 	const auto self = cluster::load_or_create_node_id(deps_.files, cluster.node_id_path);
 	const auto members = cluster::remembered_members(options(), deps_.files);
 	if (!self || !members)
-		return tl::unexpected(self ? members.error() : self.error());
+		return std::unexpected(self ? members.error() : self.error());
 	if (std::ranges::any_of(*members, [&](const auto &member) { return member.node_id != *self; }))
 		return cluster;
 	const auto own = inspect_own_records(deps_.store);
@@ -155,7 +155,7 @@ Result<ClusterConfig> Joining::join_instead(ClusterConfig cluster)
 	// again with the same key.
 	auto done = deps_.files.remove(beside + "/tls/node.crt");
 	if (!done)
-		return tl::unexpected(done.error());
+		return std::unexpected(done.error());
 	const auto entry = NW_TRY(cluster::enter(joining, deps_.files));
 	const Replacement replacement{.aside = text(aside_infix, format_basic_time(deps_.now_ms() / 1000)),
 				      .replaced = {cluster.data_directory},
@@ -167,7 +167,7 @@ Result<ClusterConfig> Joining::join_instead(ClusterConfig cluster)
 						       replacement);
 		       });
 	if (!done)
-		return tl::unexpected(done.error());
+		return std::unexpected(done.error());
 	log::info(text("joined cluster ", entry.identity.cluster_id,
 		       "; the previous records are set aside as ", deps_.store.directory, replacement.aside));
 	return cluster;

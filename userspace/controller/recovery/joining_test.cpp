@@ -119,8 +119,7 @@ struct Machine {
 	{
 		std::vector<std::string> names;
 		for (const auto &entry : std::filesystem::directory_iterator(directory.path()))
-			if (const std::string name = entry.path().filename();
-			    name.find(".before-join-") != std::string::npos)
+			if (const std::string name = entry.path().filename(); name.contains(".before-join-"))
 				names.push_back(name);
 		return names;
 	}
@@ -187,7 +186,7 @@ TEST_CASE("an appliance with user records reports them, and changes nothing")
 	CHECK(refused.error().kind == ErrorKind::invalid_argument);
 	for (const char *words :
 	     {"a policy of revision 12, 1 account", "take-over cluster", "take-over mine"})
-		CHECK_MESSAGE(refused.error().what.find(words) != std::string::npos, refused.error().what);
+		CHECK_MESSAGE(refused.error().what.contains(words), refused.error().what);
 	CHECK(machine.set_aside().empty());
 	CHECK((*inspect_own_records(machine.store()))->made == "a policy of revision 12, 1 account");
 }

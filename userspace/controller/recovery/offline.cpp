@@ -28,7 +28,7 @@ Result<json::object> read_tokens(Files &files, const std::string &path)
 	if (!content && content.error().kind == ErrorKind::not_found)
 		return json::object{{"tokens", json::array()}};
 	if (!content)
-		return tl::unexpected(content.error());
+		return std::unexpected(content.error());
 	NW_TRY(cluster::load_bootstrap_tokens(files, path));
 	std::string converted;
 	const auto readable = NW_TRY(utf8_of(*content, converted)); // as load_bootstrap_tokens read it
@@ -132,7 +132,7 @@ Result<std::string> forget_identity(Files &files, const Config &config)
 		// like an operator's incomplete CA.
 		if (const auto moved = files.rename(https.ca_key_path, https.ca_key_path + ".before-reset");
 		    !moved && moved.error().kind != ErrorKind::not_found)
-			return tl::unexpected(moved.error());
+			return std::unexpected(moved.error());
 	}
 	return cluster::reset_identity(files, paths);
 }

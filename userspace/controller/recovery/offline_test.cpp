@@ -69,7 +69,7 @@ TEST_CASE("a token that is added becomes the current one, and the others stay as
 	const auto tokens = tokens_of(files, path);
 	REQUIRE(tokens.tokens.size() == 2);
 	CHECK(tokens.tokens[0].max_uses == 3);
-	CHECK(content_of(path).find(R"("note":"ours")") != std::string::npos);
+	CHECK(content_of(path).contains(R"("note":"ours")"));
 	const auto current = tokens.current(now_ms);
 	REQUIRE(current);
 	CHECK(current->kid == "a");

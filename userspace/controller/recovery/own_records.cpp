@@ -93,7 +93,8 @@ Result<std::optional<OwnRecords>> inspect_own_records(const state::Options &opti
 	if (!std::filesystem::exists(options.directory + "/state.db", unused))
 		return std::nullopt;
 	const auto store = NW_TRY(state::Store::open(options));
-	return read_own_records(*store).map([](OwnRecords &&own) { return std::optional(std::move(own)); });
+	return read_own_records(*store).transform(
+		[](OwnRecords &&own) { return std::optional(std::move(own)); });
 }
 
 } // namespace neuwerk::daemon

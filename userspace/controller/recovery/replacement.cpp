@@ -164,7 +164,7 @@ Result<bool> finish_replacement(Files &files, const std::string &plan_path)
 	if (!content && content.error().kind == ErrorKind::not_found)
 		return false;
 	if (!content)
-		return tl::unexpected(content.error());
+		return std::unexpected(content.error());
 	const auto replacement = NW_TRY(read_plan(*content));
 	Moves moves;
 	NW_TRY(carry_out(files, replacement, moves));

@@ -67,7 +67,7 @@ public:
 		auto key_pem = NW_TRY(key_of_own_records(files_, config_));
 		auto tokens = cluster::load_bootstrap_tokens(files_, token_path_of(config_));
 		if (!tokens && tokens.error().kind != ErrorKind::not_found)
-			return tl::unexpected(tokens.error());
+			return std::unexpected(tokens.error());
 		const auto end = NW_TRY(state::salvage(paths_.store_directory, staging_));
 		const std::string found = describe(end);
 		if (!wanted_.set_aside)
@@ -235,7 +235,7 @@ Result<std::string> restore(Files &files, const Config &config, const Restoratio
 					      : check_archive(files, wanted.archive, token_path_of(config));
 	// `set_aside` also overrides an interrupted restore that cannot be completed.
 	if (const auto before = check_restored(config); !before && !wanted.set_aside)
-		return tl::unexpected(before.error());
+		return std::unexpected(before.error());
 	Restorer restorer(files, config, wanted, now_ms);
 	restorer.sweep();
 	auto done = wanted.archive.empty() ? restorer.from_own_records() : restorer.from_archive();

@@ -39,7 +39,7 @@ public:
 		NW_TRY(make_private_directory(path));
 		Fd lock(open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
 		if (!lock)
-			return tl::unexpected(system_error("open", path, errno));
+			return std::unexpected(system_error("open", path, errno));
 		if (flock(lock.get(), LOCK_EX | LOCK_NB) != 0)
 			return fail(
 				ErrorKind::conflict,

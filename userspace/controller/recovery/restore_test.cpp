@@ -126,8 +126,8 @@ TEST_CASE("a cluster is restored on new hardware with only the token file, in a 
 
 	const auto restored = world.restore(true);
 	REQUIRE_MESSAGE(restored, (restored ? "" : restored.error().what));
-	CHECK(restored->find("the only voter of epoch 1800000000 ") != std::string::npos);
-	CHECK(restored->find("cluster.join_seed 192.0.2.9:9601\n") != std::string::npos);
+	CHECK(restored->contains("the only voter of epoch 1800000000 "));
+	CHECK(restored->contains("cluster.join_seed 192.0.2.9:9601\n"));
 	CHECK(world.names() == std::vector<std::string>{"bootstrap-token", "cluster", "node_id", "store"});
 	const auto tls = cluster::load_tls(world.files, world.host + "/cluster/tls");
 	REQUIRE(tls);
@@ -156,7 +156,7 @@ TEST_CASE("existing records are replaced only with --set-aside")
 	const auto refused = world.restore(false);
 	REQUIRE_FALSE(refused);
 	CHECK(refused.error().kind == ErrorKind::conflict);
-	CHECK(refused.error().what.find("/store: nothing was changed") != std::string::npos);
+	CHECK(refused.error().what.contains("/store: nothing was changed"));
 	CHECK(world.names() == before);
 
 	const std::string old = *world.files.read(world.host + "/secret.key");
@@ -200,8 +200,7 @@ TEST_CASE("a restore on the same host keeps the later revocations, and a damaged
 		REQUIRE(make_private_directory(world.host + "/store"));
 		REQUIRE(world.store->backup_to(world.host + "/store/state.db"));
 		REQUIRE(state::Store::open({.directory = world.host + "/store"}));
-		CHECK(world.restore(is_member, {.set_aside = true})->find("later revocations: 5\n") !=
-		      std::string::npos);
+		CHECK(world.restore(is_member, {.set_aside = true})->contains("later revocations: 5\n"));
 		REQUIRE(state::salvage(world.host + "/store", world.directory / "read"));
 		const auto restored = state::Store::open({.directory = world.directory / "read"}).value();
 		for (const std::string &token : {kept.token, revoked.token, disabled.token, retired})
@@ -215,7 +214,7 @@ TEST_CASE("a restore on the same host keeps the later revocations, and a damaged
 			daemon::restore(world.files, world.config(is_member),
 					{.archive = world.archive, .set_aside = true}, now_ms + 1000);
 		REQUIRE_MESSAGE(again, (again ? "" : again.error().what));
-		CHECK(again->find("warning: repeat the revocations") != std::string::npos);
+		CHECK(again->contains("warning: repeat the revocations"));
 	}
 }
 
@@ -273,7 +272,7 @@ TEST_CASE("a refused restore changes nothing")
 	const auto refuse = [&](bool is_member, std::string_view words) {
 		const auto restored = world.restore(is_member);
 		REQUIRE_FALSE(restored);
-		CHECK_MESSAGE(restored.error().what.find(words) != std::string::npos, restored.error().what);
+		CHECK_MESSAGE(restored.error().what.contains(words), restored.error().what);
 		CHECK(world.names() == std::vector<std::string>{"bootstrap-token"});
 	};
 	refuse(false, "add the section `cluster`");
@@ -305,18 +304,18 @@ TEST_CASE("on request, the last node of a lost cluster continues alone from its 
 	const auto before = world.names();
 	const auto refused = from_state({});
 	REQUIRE_FALSE(refused);
-	CHECK(refused.error().what.find("loses later writes") != std::string::npos);
+	CHECK(refused.error().what.contains("loses later writes"));
 	CHECK(world.names() == before);
 	const auto restored = from_state({.set_aside = true});
 	REQUIRE_MESSAGE(restored, (restored ? "" : restored.error().what));
-	CHECK(restored->find("the only voter of epoch 1800000180 ") != std::string::npos);
+	CHECK(restored->contains("the only voter of epoch 1800000180 "));
 	CHECK(world.secret(world.root) == "open sesame");
 
 	// A restore that was interrupted before its last step, the certificate, can be repeated.
 	REQUIRE(world.files.remove(world.host + "/cluster/tls/node.crt"));
 	const auto repeated = from_state({.set_aside = true});
 	REQUIRE_MESSAGE(repeated, (repeated ? "" : repeated.error().what));
-	CHECK(repeated->find("the only voter of epoch 1800000240 ") != std::string::npos);
+	CHECK(repeated->contains("the only voter of epoch 1800000240 "));
 	CHECK(world.secret(world.root) == "open sesame");
 }
 
@@ -385,7 +384,7 @@ TEST_CASE("two restores of one backup get different epochs, and repeat no migrat
 	const auto again = daemon::restore(world.files, world.config(true),
 					   {.archive = world.archive, .set_aside = true}, now_ms + 1'000);
 	REQUIRE_MESSAGE(again, (again ? "" : again.error().what));
-	CHECK(again->find("the only voter of epoch 1800000001 ") != std::string::npos);
+	CHECK(again->contains("the only voter of epoch 1800000001 "));
 	CHECK(world.files.read(marker));
 }
 

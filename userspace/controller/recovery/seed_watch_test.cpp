@@ -37,7 +37,7 @@ TEST_CASE("a node that is alone in a cluster of its own is not ready, and says w
 	CHECK_FALSE(mismatch.may_join);
 	for (const char *words : {"10.0.0.1:9601 belongs to cluster theirs", "alone in cluster mine",
 				  "3 accounts", "take-over cluster", "take-over mine"})
-		CHECK_MESSAGE(mismatch.what.find(words) != std::string::npos, mismatch.what);
+		CHECK_MESSAGE(mismatch.what.contains(words), mismatch.what);
 }
 
 TEST_CASE("a node without user records needs no choice")
@@ -55,7 +55,7 @@ TEST_CASE("a node that is set to stay in its own cluster is ready, and keeps war
 	apart.stays_apart = true;
 	const SeedMismatch mismatch = compared(apart, member_of("theirs"));
 	CHECK_FALSE(mismatch.is_fault);
-	CHECK(mismatch.what.find("take-over cluster") != std::string::npos);
+	CHECK(mismatch.what.contains("take-over cluster"));
 }
 
 TEST_CASE("a wrong seed does not take a cluster of several nodes out of service")
@@ -64,19 +64,18 @@ TEST_CASE("a wrong seed does not take a cluster of several nodes out of service"
 	several.is_alone = false;
 	const SeedMismatch mismatch = compared(several, member_of("theirs"));
 	CHECK_FALSE(mismatch.is_fault);
-	CHECK(mismatch.what.find("belongs to another cluster, theirs: correct it") != std::string::npos);
+	CHECK(mismatch.what.contains("belongs to another cluster, theirs: correct it"));
 }
 
 TEST_CASE("after a restore, the node in the older epoch must rejoin")
 {
 	const SeedMismatch restored = compared(alone, member_of("mine", 1));
 	CHECK_FALSE(restored.is_fault);
-	CHECK(restored.what.find("on that node, run `neuwerkctl node reset-identity`") != std::string::npos);
+	CHECK(restored.what.contains("on that node, run `neuwerkctl node reset-identity`"));
 	const SeedMismatch left_behind = compared(alone, member_of("mine", 9));
 	CHECK(left_behind.is_fault);
 	CHECK_FALSE(left_behind.may_join);
-	CHECK(left_behind.what.find("on this node, run `neuwerkctl node reset-identity`") !=
-	      std::string::npos);
+	CHECK(left_behind.what.contains("on this node, run `neuwerkctl node reset-identity`"));
 }
 
 TEST_CASE("the watch probes the port before the seed's, skips unreachable seeds, and can stop mid-round")
@@ -98,7 +97,7 @@ TEST_CASE("the watch probes the port before the seed's, skips unreachable seeds,
 			 }});
 	while (watch.mismatch().what.empty())
 		std::this_thread::yield();
-	CHECK(watch.mismatch().what.find("a policy of revision 2") != std::string::npos);
+	CHECK(watch.mismatch().what.contains("a policy of revision 2"));
 	const std::lock_guard lock(mutex);
 	CHECK(looked == std::vector<std::string>{"a:9600", "b:9600"});
 }

@@ -31,7 +31,7 @@ Result<std::optional<TakeOver>> read_take_over(Files &files, const Config &confi
 	if (!content && content.error().kind == ErrorKind::not_found)
 		return std::nullopt;
 	if (!content)
-		return tl::unexpected(content.error());
+		return std::unexpected(content.error());
 	const auto choice = take_over_of(content->substr(0, content->find('\n')));
 	if (!choice)
 		return fail(ErrorKind::invalid_argument,

@@ -27,7 +27,7 @@ constexpr auto reconnect_pause = std::chrono::milliseconds(250);
 constexpr int quick_look_count = 8; // for a missing socket; later looks have the longer pause
 constexpr auto absent_socket_pause = std::chrono::milliseconds(1000);
 
-tl::unexpected<Error> error_of(const grpc::Status &status, const std::string &socket)
+std::unexpected<Error> error_of(const grpc::Status &status, const std::string &socket)
 {
 	// gRPC's message for a missing server mentions only channels and resolvers.
 	if (status.error_code() == grpc::StatusCode::UNAVAILABLE)

@@ -43,7 +43,7 @@ Result<pid_t> spawn(std::vector<std::string> command, const SpawnOptions &option
 	posix_spawn_file_actions_destroy(&actions);
 	posix_spawnattr_destroy(&attributes);
 	if (error != 0)
-		return tl::unexpected(system_error("start", command[0], error));
+		return std::unexpected(system_error("start", command[0], error));
 	return pid;
 }
 

@@ -157,7 +157,7 @@ Result<> ApiListeners::open_https(const Listeners &addresses)
 	};
 	if (!local_.server)
 		options.unix_socket = config_.paths.socket;
-	return open(https_, std::move(options), addresses.external_url).map([&] {
+	return open(https_, std::move(options), addresses.external_url).transform([&] {
 		context_.startup.pending.done("local socket");
 		log::info(text("serving ", addresses.external_url, ", ", config_.paths.socket, " and http://",
 			       format_endpoint(addresses.metrics), "/metrics"));

@@ -94,7 +94,7 @@ TEST_CASE("HEAD is answered as GET, without the body")
 	const HttpServer server = started();
 	const std::string reply = ask(server, request("HEAD", "/fine"));
 	CHECK(reply.starts_with("HTTP/1.1 200 OK\r\n"));
-	CHECK(reply.find("Content-Length: 5\r\n") != std::string::npos);
+	CHECK(reply.contains("Content-Length: 5\r\n"));
 	CHECK(reply.ends_with("\r\n\r\n"));
 }
 
@@ -103,7 +103,7 @@ TEST_CASE("no other method is answered")
 	const HttpServer server = started();
 	const std::string reply = ask(server, request("POST", "/fine"));
 	CHECK(reply.starts_with("HTTP/1.1 405 Method Not Allowed\r\n"));
-	CHECK(reply.find("Allow: GET, HEAD\r\n") != std::string::npos);
+	CHECK(reply.contains("Allow: GET, HEAD\r\n"));
 }
 
 TEST_CASE("one connection serves several requests")
@@ -111,7 +111,7 @@ TEST_CASE("one connection serves several requests")
 	const HttpServer server = started();
 	const std::string first = "GET /fine HTTP/1.1\r\nHost: x\r\n\r\n";
 	const std::string replies = ask(server, first + request("GET", "/second"));
-	CHECK(replies.find("fine\n") != std::string::npos);
+	CHECK(replies.contains("fine\n"));
 	CHECK(replies.ends_with("{\"path\":\"/second\"}"));
 }
 

@@ -89,7 +89,7 @@ TEST_CASE("a starting node answers with the tasks that are currently pending")
 			CAPTURE(question);
 			const std::string answer = start.ask(question);
 			CHECK(answer.starts_with("HTTP/1.1 503 "));
-			CHECK(answer.find("retry-after: 1\r\n") != std::string::npos);
+			CHECK(answer.contains("retry-after: 1\r\n"));
 			CHECK(answer.ends_with(text(R"({"error":"neuwerkd is starting: )", why, "\"}")));
 		}
 	}
@@ -120,5 +120,5 @@ TEST_CASE("a start that waits for the data ports reports that instead of checks"
 		(void)start.loop.run_for(1ms);
 	const api::Response answer = reply.get();
 	CHECK(answer.status == 503);
-	CHECK(answer.body.find("data ports: in0 does not exist") != std::string::npos);
+	CHECK(answer.body.contains("data ports: in0 does not exist"));
 }

@@ -88,8 +88,8 @@ Result<> PortSupervisor::start(Phase phase)
 		return {};
 	if (config_.run_poller)
 		context_.poller.take_over([this](Duration time) { return context_.startup.wait(time); });
-	return context_.startup.retry("data ports",
-				      [this] { return start_watches().map([this] { start_timers(); }); });
+	return context_.startup.retry(
+		"data ports", [this] { return start_watches().transform([this] { start_timers(); }); });
 }
 
 Result<> PortSupervisor::start_watches()

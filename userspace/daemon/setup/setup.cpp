@@ -18,7 +18,7 @@ namespace {
 constexpr int name_columns = 16;
 constexpr mode_t config_mode = 0644;
 
-tl::unexpected<Error> unchanged(ErrorKind kind, std::string_view why)
+std::unexpected<Error> unchanged(ErrorKind kind, std::string_view why)
 {
 	return fail(kind, text("nothing was changed: ", why));
 }
@@ -110,7 +110,7 @@ Result<> set_up(Files &files, const std::string &config_path, SetupWish request,
 {
 	const auto before = files.read(config_path);
 	if (!before && before.error().kind != ErrorKind::not_found)
-		return tl::unexpected(before.error());
+		return std::unexpected(before.error());
 	NW_TRY(ask_for_interfaces(request, host, answers, out));
 	const auto plan = NW_TRY(plan_setup(request, host));
 	if (before == plan.config) {

@@ -93,7 +93,7 @@ Result<std::string> http_section_for(const SetupWish &request, const SetupHost &
 	const std::string endpoint = yaml_address(with_port(address, HttpConfig::default_port));
 	if (side == NW_SIDE_INSIDE)
 		return text("http:\n  bind: ", endpoint, '\n');
-	const char *any = (inside + outside).find(':') == std::string::npos ? "0.0.0.0" : "::";
+	const char *any = !(inside + outside).contains(':') ? "0.0.0.0" : "::";
 	return text("http:\n  bind: ", yaml_address(with_port(any, HttpConfig::default_port)),
 		    "\n  advertise: ", endpoint, '\n',
 		    inside.empty() ? "" : text("  tls_san: [", yaml_address(inside), "]\n"));

@@ -41,7 +41,7 @@ Result<SetupHost> read_setup_host(Files &files)
 	const std::unique_ptr<struct if_nameindex, void (*)(struct if_nameindex *)> all(if_nameindex(),
 											if_freenameindex);
 	if (!all)
-		return tl::unexpected(system_error("list", "interfaces", errno));
+		return std::unexpected(system_error("list", "interfaces", errno));
 	std::vector<std::string> names;
 	for (const auto *each = all.get(); each->if_name; each++)
 		if (std::string_view(each->if_name) != "lo")

@@ -98,7 +98,7 @@ Result<SetupPlan> plan_setup(const SetupWish &request, const SetupHost &host)
 	if (!inside && !outside)
 		return fail(inside.error().kind, text(inside.error().what, '\n', outside.error().what));
 	if (!inside || !outside)
-		return tl::unexpected(inside ? outside.error() : inside.error());
+		return std::unexpected(inside ? outside.error() : inside.error());
 	if (request.inside == request.outside)
 		return fail(ErrorKind::invalid_argument,
 			    text(request.inside, " cannot be both inside and outside: for a single port, set "

@@ -91,7 +91,7 @@ TEST_CASE_FIXTURE(Setting, "on a host with two cards, Enter twice and a yes make
 	CHECK((ports[1].interface == "eth0" && ports[1].side == NW_SIDE_OUTSIDE));
 	CHECK(services() == Words{"tcp 22 inside", "icmp"});
 	CHECK(shown.find(files.read(path).value()) < shown.find("Write it?"));
-	CHECK(shown.find("warning") == std::string::npos);
+	CHECK(!shown.contains("warning"));
 }
 
 TEST_CASE_FIXTURE(Setting, "an invalid answer repeats the question, and several cards have no default")
@@ -99,8 +99,7 @@ TEST_CASE_FIXTURE(Setting, "an invalid answer repeats the question, and several 
 	wish = {};
 	add_third_card();
 	REQUIRE(run("eht0\neth0\n\neth2\ny\n"));
-	CHECK(shown.find("outside: there is no interface 'eht0': this host has eth0, eth1, eth2") !=
-	      std::string::npos);
+	CHECK(shown.contains("outside: there is no interface 'eht0': this host has eth0, eth1, eth2"));
 	CHECK(written().dataplane.ports[0].interface == "eth2");
 }
 
@@ -154,12 +153,12 @@ TEST_CASE_FIXTURE(Setting, "a public management address gets the API, and the me
 	REQUIRE(listeners);
 	CHECK(listeners->external_url == "https://192.0.2.10:8443");
 	CHECK(format_endpoint(listeners->metrics) == "127.0.0.1:8080");
-	CHECK(shown.find("warning: eth2 has the public address 192.0.2.10.") != std::string::npos);
+	CHECK(shown.contains("warning: eth2 has the public address 192.0.2.10."));
 	for (const Words &addresses : {Words{"10.9.0.1/24"}, Words{}}) {
 		host.interfaces.back().addresses = addresses;
 		REQUIRE(run());
 		CHECK_FALSE(written().metrics.bind);
-		CHECK(shown.find("public address") == std::string::npos);
+		CHECK(!shown.contains("public address"));
 	}
 }
 
@@ -172,7 +171,7 @@ TEST_CASE_FIXTURE(Setting,
 	REQUIRE(run());
 	CHECK(services() == Words{"tcp 22 inside", "tcp 8443 inside", "icmp"});
 	CHECK(written().http.bind == parse_endpoint("10.0.0.1:8443").value());
-	CHECK(shown.find("warning") == std::string::npos);
+	CHECK(!shown.contains("warning"));
 	CHECK(LockoutGuard(files, folder, false).ask(written(), host.view, host.program_of));
 
 	add_socket("sshd", "10.0.0.1", 22, "198.51.100.7");
@@ -183,7 +182,7 @@ TEST_CASE_FIXTURE(Setting,
 	CHECK(services() == Words{"tcp 22", "tcp 8443", "icmp"});
 	CHECK(listeners_of(written(), {}).value().external_url == "https://203.0.113.1:8443");
 	CHECK(written().http.tls_names == Words{"10.0.0.1"});
-	CHECK(shown.find("SSH and the API are open to every address on eth0") != std::string::npos);
+	CHECK(shown.contains("SSH and the API are open to every address on eth0"));
 	CHECK(LockoutGuard(files, folder, false).ask(written(), host.view, host.program_of));
 }
 
@@ -218,7 +217,7 @@ TEST_CASE_FIXTURE(Setting, "warnings appear before the confirmation")
 	add_socket("sshd", "2001:db8::1", 22, "2001:db8::7");
 	REQUIRE(run());
 	for (const char *warning : {"eth1 has no IPv4 address", "swapped?", "tcp 22 is in use over IPv6"})
-		CHECK_MESSAGE(shown.find(warning) != std::string::npos, warning);
+		CHECK_MESSAGE(shown.contains(warning), warning);
 }
 
 TEST_CASE_FIXTURE(Setting, "an IPv6-only port switches IPv6 on, and only IPv4 clients get a warning")
@@ -229,13 +228,13 @@ TEST_CASE_FIXTURE(Setting, "an IPv6-only port switches IPv6 on, and only IPv4 cl
 	host.interfaces[0].addresses.clear();
 	host.interfaces[0].is_ipv6_only = true;
 	REQUIRE(run());
-	CHECK(shown.find("eth0 has no IPv4 address for SNAT") != std::string::npos);
+	CHECK(shown.contains("eth0 has no IPv4 address for SNAT"));
 	host.interfaces[1].is_ipv6_only = true;
 	host.view.addresses.push_back({"eth1", "2001:db8::1"});
 	add_socket("web", "2001:db8::1", 80);
 	REQUIRE(run());
 	CHECK(written().dataplane.ipv6);
-	CHECK(shown.find("warning") == std::string::npos);
+	CHECK(!shown.contains("warning"));
 	CHECK(LockoutGuard(files, folder, false).ask(written(), host.view, host.program_of));
 }
 
@@ -247,7 +246,7 @@ TEST_CASE_FIXTURE(Setting, "the member of a bond is refused, and an odd name sta
 	wish.inside = "a,side#{";
 	REQUIRE(run());
 	CHECK(written().dataplane.ports[0].interface == "a,side#{");
-	CHECK(files.read(path)->find("side: outside, mode: auto") != std::string::npos);
+	CHECK(files.read(path)->contains("side: outside, mode: auto"));
 }
 
 TEST_CASE_FIXTURE(Setting, "every problem of every port is named, and so is a fallback to generic mode")
@@ -256,7 +255,7 @@ TEST_CASE_FIXTURE(Setting, "every problem of every port is named, and so is a fa
 	CHECK(refusal() == "interface eth1: one\ninterface eth0: two");
 	ports = {.warnings = {"a lower MTU", "generic mode"}};
 	REQUIRE(run());
-	CHECK(shown.find("warning: a lower MTU\nwarning: generic mode\n") != std::string::npos);
+	CHECK(shown.contains("warning: a lower MTU\nwarning: generic mode\n"));
 }
 
 TEST_CASE_FIXTURE(Setting, "one card has one role, and more services than fit are refused")

@@ -23,7 +23,7 @@ Result<FlowFilter> FlowFilter::read(const v1::ListFlowsRequest &request, std::sp
 		std::string known;
 		for (std::size_t i = 0; i < states.size(); i++) {
 			filter.states_ |= states[i] == words ? 1u << i : 0;
-			if (known.find(states[i]) == std::string::npos)
+			if (!known.contains(states[i]))
 				known += (i == 0 ? "" : ", ") + states[i];
 		}
 		if (std::ranges::find(states, words) == states.end())

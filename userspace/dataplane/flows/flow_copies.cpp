@@ -69,8 +69,8 @@ FlowCopies::Evaluation FlowCopies::evaluate(const FlowSnapshot &flow) const
 				: Evaluation{denied, version, NW_NO_GROUP};
 }
 
-tl::expected<std::uint32_t, nw_verdict> FlowCopies::insert(const FlowSnapshot &flow,
-							   const Evaluation &allowed, std::uint64_t now_ns)
+std::expected<std::uint32_t, nw_verdict> FlowCopies::insert(const FlowSnapshot &flow,
+							    const Evaluation &allowed, std::uint64_t now_ns)
 {
 	nw_flow_line line = flow.out;
 	line.last_seen_ticks = static_cast<__u16>(nw_tick_of(now_ns) - flow.idle_ticks);
@@ -80,11 +80,11 @@ tl::expected<std::uint32_t, nw_verdict> FlowCopies::insert(const FlowSnapshot &f
 	Tracker::Route route;
 	if (const nw_verdict failure = tracker_.choose_route(visit, line, route).verdict;
 	    failure != NW_UNDECIDED)
-		return tl::unexpected(failure);
+		return std::unexpected(failure);
 	const auto pair = tracker_.admission_.has_space_for_copy() ? tracker_.publish(line, route, now_ns)
 								   : std::nullopt;
 	if (!pair)
-		return tl::unexpected(NW_VERDICT_dropped_table_full);
+		return std::unexpected(NW_VERDICT_dropped_table_full);
 	tracker_.admission_.add(pair->inbound, line, allowed.group, 0);
 	tracker_.notes_.set_start(pair->outbound,
 				  now_ns - std::min(now_ns, flow.age_ms * std::uint64_t{1'000'000}));

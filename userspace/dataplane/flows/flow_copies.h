@@ -33,7 +33,7 @@ public:
 	// Applies this node's own policy and grants.
 	[[nodiscard]] Evaluation evaluate(const FlowSnapshot &flow) const;
 	// No entry may have one of the flow's tuples. Returns the outbound entry, or why there is none.
-	[[nodiscard]] tl::expected<std::uint32_t, nw_verdict>
+	[[nodiscard]] std::expected<std::uint32_t, nw_verdict>
 	insert(const FlowSnapshot &flow, const Evaluation &allowed, std::uint64_t now_ns);
 	void set_seen(std::uint32_t index, const FlowSnapshot &flow);
 	void set_last_use(std::uint32_t index, std::uint32_t idle_ticks, std::uint64_t now_ns);

@@ -27,7 +27,7 @@ namespace neuwerk::dataplane {
 	return std::strerror(error);
 }
 
-[[nodiscard]] inline tl::unexpected<Error> bpf_failure(std::string_view what, int error = errno)
+[[nodiscard]] inline std::unexpected<Error> bpf_failure(std::string_view what, int error = errno)
 {
 	return fail(bpf_error_kind(error), text("cannot ", what, ": ", bpf_error(error)));
 }

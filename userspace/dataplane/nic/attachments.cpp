@@ -37,7 +37,7 @@ bpf_tc_hook ingress_of(std::uint32_t ifindex)
 	return hook;
 }
 
-tl::unexpected<Error> tc_failure(const char *action, int error)
+std::unexpected<Error> tc_failure(const char *action, int error)
 {
 	const bool is_unknown = error == ENOENT || error == EOPNOTSUPP;
 	const char *hint = is_unknown ? ": the kernel needs the modules sch_ingress and cls_bpf" : "";

@@ -145,10 +145,10 @@ TEST_CASE_FIXTURE(TwoPorts, "on a veth or below a shaper, auto mode is generic a
 		card.shaper = cause = "cake";
 	}
 	CHECK(plan().is_generic);
-	CHECK(plan().reason.find(cause) != std::string::npos);
+	CHECK(plan().reason.contains(cause));
 	CHECK(plan().ports[0].native_warning.empty());
 	CHECK_FALSE(plan(PortMode::native).is_generic);
-	CHECK(plan(PortMode::native).ports[0].native_warning.find(cause) != std::string::npos);
+	CHECK(plan(PortMode::native).ports[0].native_warning.contains(cause));
 }
 
 TEST_CASE_FIXTURE(TwoPorts, "auto mode keeps the merged packets of a virtio hypervisor")

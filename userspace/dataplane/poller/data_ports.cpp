@@ -297,7 +297,7 @@ Result<> start_in_turn(const Plan &plan, int core, const std::string &run,
 	const std::size_t mib = memory_mib(plan);
 	if (huge_page_mib("free") < mib && huge_page_mib("nr") >= mib) // the other poller may have them
 		return await_turn().and_then(start);
-	return start().map([&] { prepare_pools(plan); }).and_then(await_turn);
+	return start().transform([&] { prepare_pools(plan); }).and_then(await_turn);
 }
 
 // The driver does not give its sockets away.
@@ -356,7 +356,7 @@ Result<bool> bind_queue(const Device &device, std::uint16_t id, std::uint16_t in
 {
 	const auto pool = queue_pool(device, device.first_queue + index);
 	if (!pool)
-		return tl::unexpected(pool.error());
+		return std::unexpected(pool.error());
 	if (rte_eth_rx_queue_setup(id, index, ring_entries, SOCKET_ID_ANY, nullptr, *pool) == 0 &&
 	    rte_eth_tx_queue_setup(id, index, ring_entries, SOCKET_ID_ANY, nullptr) == 0) {
 		for (const int each : find_sockets())
@@ -387,11 +387,11 @@ Result<std::vector<DataPorts>> DataPorts::start(std::span<const std::string> int
 		flags.push_back(config.port[i].flags);
 	const auto plan = plan_devices(interfaces, flags, core);
 	if (!plan)
-		return tl::unexpected(plan.error());
+		return std::unexpected(plan.error());
 	const auto started =
 		await_turn ? start_in_turn(*plan, core, run, await_turn) : start_library(*plan, core, run);
 	if (!started)
-		return tl::unexpected(started.error());
+		return std::unexpected(started.error());
 	if (!jumbo_pool(*plan))
 		return fail(ErrorKind::resource_exhausted,
 			    text("no memory for packet buffers: ", rte_strerror(rte_errno)));
@@ -403,7 +403,7 @@ Result<std::vector<DataPorts>> DataPorts::start(std::span<const std::string> int
 	std::vector<int> sockets;
 	for (const Device &device : plan->devices)
 		if (auto served = serve(device, workers, sockets); !served)
-			return tl::unexpected(served.error());
+			return std::unexpected(served.error());
 	log::info(text(sockets.size(), " AF_XDP sockets, ", std::ranges::count_if(sockets, is_zero_copy),
 		       " of them with zero copy; workers: ", workers.size()));
 	std::vector<WatchedPort> watched;
@@ -414,7 +414,7 @@ Result<std::vector<DataPorts>> DataPorts::start(std::span<const std::string> int
 		for (DataPorts &worker : workers) {
 			auto socket = PacketSocket::open(config.port[i]);
 			if (!socket)
-				return tl::unexpected(socket.error());
+				return std::unexpected(socket.error());
 			worker.ports_[i].socket = std::move(*socket);
 			queue_count += worker.ports_[i].queues.size();
 		}
@@ -422,7 +422,7 @@ Result<std::vector<DataPorts>> DataPorts::start(std::span<const std::string> int
 			{interfaces[i], static_cast<std::uint32_t>(queue_count), flags[i], &config.port[i]});
 	}
 	if (auto watching = watch_ports(std::move(watched)); !watching)
-		return tl::unexpected(watching.error());
+		return std::unexpected(watching.error());
 	return workers;
 }
 
@@ -432,12 +432,12 @@ Result<> DataPorts::serve(Device device, std::span<DataPorts> workers, std::vect
 	for (auto pause = bind_pause;; pause *= 2) {
 		const auto id = add_device(device);
 		if (!id)
-			return tl::unexpected(id.error());
+			return std::unexpected(id.error());
 		std::uint16_t bound = 0;
 		for (; bound < device.queue_count; bound++) {
 			const auto outcome = bind_queue(device, *id, bound, sockets);
 			if (!outcome)
-				return tl::unexpected(outcome.error());
+				return std::unexpected(outcome.error());
 			if (!*outcome)
 				break;
 			DataPorts &worker = workers[(device.first_queue + bound) % workers.size()];

@@ -85,16 +85,16 @@ Result<FrameRings> FrameRings::open(int frames, int frame_rings, std::uint32_t w
 	if (added && frame_rings >= 0)
 		added = opened.add(
 			open_or_create(frame_rings, NW_RING_SLOT(worker, NW_RING_BULK), NW_BULK_RING_BYTES));
-	return added.map([&] { return std::move(opened); });
+	return added.transform([&] { return std::move(opened); });
 }
 
 Result<> FrameRings::add(Result<Fd> map)
 {
 	if (!map)
-		return tl::unexpected(map.error());
+		return std::unexpected(map.error());
 	ring_buffer *reader = ring_buffer__new(map->get(), Burst::take, burst_.get(), nullptr);
 	if (!reader)
-		return tl::unexpected(checked(-1, "read").error());
+		return std::unexpected(checked(-1, "read").error());
 	rings_.push_back({std::move(*map), {reader, ring_buffer__free}});
 	return {};
 }

@@ -25,7 +25,7 @@ Result<> map_lines(const std::string &directory, FlowLines &lines, std::uint64_t
 		const std::string name = segment_name(lines.next_segment());
 		const auto segment = Map::open(directory + "/" + name);
 		if (!segment)
-			return tl::unexpected(segment.error());
+			return std::unexpected(segment.error());
 		if (!lines.append(segment->fd()))
 			return fail(ErrorKind::resource_exhausted,
 				    text("cannot map ", directory, "/", name,
@@ -90,7 +90,7 @@ Result<Maps> Maps::open(const std::string &directory, const std::string &run_dir
 	libbpf_set_print(silence);
 	auto opened = PinnedMaps::open(directory, MapUser::poller);
 	if (!opened)
-		return tl::unexpected(opened.error());
+		return std::unexpected(opened.error());
 	auto state = std::make_unique<State>();
 	const PinnedMaps &maps = state->maps = std::move(*opened);
 	auto *config = maps.config.as<nw_config>();
@@ -101,7 +101,7 @@ Result<Maps> Maps::open(const std::string &directory, const std::string &run_dir
 	if (denials.size() < NW_DENIAL_SETS)
 		return fail(ErrorKind::corrupt, text(directory, "/denials: no row for the poller"));
 	if (auto sound = check_version(*config, first_count); !sound)
-		return tl::unexpected(sound.error());
+		return std::unexpected(sound.error());
 	FlowLines &lines = state->lines.emplace(first_count);
 	const auto map_more = [directory, &lines](std::uint32_t count) {
 		const auto mapped = map_lines(directory, lines, count);
@@ -110,7 +110,7 @@ Result<Maps> Maps::open(const std::string &directory, const std::string &run_dir
 		return mapped.has_value();
 	};
 	if (auto mapped = map_lines(directory, lines, config->flow_line_mask + std::uint64_t{1}); !mapped)
-		return tl::unexpected(mapped.error());
+		return std::unexpected(mapped.error());
 	state->memory = {config,
 			 maps.policy_active.as<nw_policy_active>(),
 			 maps.policy_nodes.elements<nw_policy_node>(),

@@ -112,10 +112,10 @@ Result<std::unique_ptr<Netlink>> Netlink::open(Fd helper)
 {
 	auto questions = netlink::Socket::open();
 	if (!questions)
-		return tl::unexpected(questions.error());
+		return std::unexpected(questions.error());
 	auto notifications = netlink::Socket::open(NETLINK_ROUTE, watched_groups);
 	if (!notifications)
-		return tl::unexpected(notifications.error());
+		return std::unexpected(notifications.error());
 	ignore_probes(notifications->fd());
 	// Beyond the limit of the host, where we may; reports that find no room are made up for.
 	(void)setsockopt(notifications->fd(), SOL_SOCKET, SO_RCVBUFFORCE, &notification_room_bytes,
@@ -235,8 +235,8 @@ void Netlink::pump(NextHopTable &table)
 		sockets.are_rules_stale = true;
 	}
 	if (sockets.are_rules_stale)
-		sockets.are_rules_stale =
-			!routing::RuleSet::read().map(std::bind_front(&NextHopTable::set_rules, &table));
+		sockets.are_rules_stale = !routing::RuleSet::read().transform(
+			std::bind_front(&NextHopTable::set_rules, &table));
 	if (has_routes)
 		table.on_routes_changed();
 	table.look();

@@ -131,12 +131,12 @@ Result<Queues> open_queues(const Options &options, const Maps &maps, const Inter
 		auto rings = FrameRings::open(maps.frames_fd(), queues.has_rings ? maps.frame_rings_fd() : -1,
 					      worker);
 		if (!rings)
-			return tl::unexpected(rings.error());
+			return std::unexpected(rings.error());
 		queues.rings.push_back(std::move(*rings));
 	}
 	auto ports = DataPorts::start(interfaces.names, config, options.core, options.run, await_turn);
 	if (!ports)
-		return tl::unexpected(ports.error());
+		return std::unexpected(ports.error());
 	queues.ports = std::move(*ports);
 	if (queues.ports.size() > queues.rings.size())
 		return fail(ErrorKind::unavailable, "the poller got more cores during its start");
@@ -152,7 +152,7 @@ Result<std::vector<Sleep>> sleeps_of(const Queues &queues, std::vector<int> fds)
 		std::ranges::copy(queues.rings[worker].fds(), std::back_inserter(fds));
 		auto sleep = Sleep::over(std::exchange(fds, {}));
 		if (!sleep)
-			return tl::unexpected(sleep.error());
+			return std::unexpected(sleep.error());
 		sleeps.push_back(std::move(*sleep));
 	}
 	return sleeps;
@@ -210,7 +210,7 @@ Result<> poll_until_stopped(const Options &options, Maps &maps, Queues &queues, 
 	auto sleeps =
 		sleeps_of(queues, {maps.events_fd(), verdicts.wake_fd(), netlink.fds()[0], netlink.fds()[1]});
 	if (!sleeps)
-		return tl::unexpected(sleeps.error());
+		return std::unexpected(sleeps.error());
 	Workers workers({maps, tracker, inspector, next_hops, netlink, subscribers, tap, config.port_count},
 			queues.ports, queues.rings, queues.has_rings, *sleeps);
 	SharingService sharing(workers);
@@ -233,7 +233,7 @@ Result<> poll_until_stopped(const Options &options, Maps &maps, Queues &queues, 
 	sleep_to_wake = nullptr;
 	subscribers.stop();
 	if (!service)
-		return tl::unexpected(service.error());
+		return std::unexpected(service.error());
 	service->stop();
 	unlink(socket.c_str());
 	// The next poller waits for the lock and then for the queues, but not for any destructor.
@@ -253,28 +253,28 @@ Result<> run(const Options &options)
 			(void)std::raise(SIGSTOP);
 			prctl(PR_SET_PDEATHSIG, 0);
 			lock = take_lock(options.run);
-			return lock.map([](const Fd &) {});
+			return lock.transform([](const Fd &) {});
 		};
 	}
 	if (!lock)
-		return tl::unexpected(lock.error());
+		return std::unexpected(lock.error());
 	raise_memory_lock_limit();
 	// The thread of watch_ports() reads them until _exit(), so they are never unmapped.
 	static auto maps = Maps::open(options.bpffs, options.run);
 	if (!maps)
-		return tl::unexpected(maps.error());
+		return std::unexpected(maps.error());
 	const auto interfaces = find_interfaces(*maps->memory().config);
 	if (!interfaces)
-		return tl::unexpected(interfaces.error());
+		return std::unexpected(interfaces.error());
 	auto helper = start_neighbour_helper(interfaces->indices); // before any thread exists
 	if (!helper)
-		return tl::unexpected(helper.error());
+		return std::unexpected(helper.error());
 	auto queues = open_queues(options, *maps, *interfaces, await_turn);
 	if (!queues)
-		return tl::unexpected(queues.error());
+		return std::unexpected(queues.error());
 	auto netlink = Netlink::open(std::move(*helper));
 	if (!netlink)
-		return tl::unexpected(netlink.error());
+		return std::unexpected(netlink.error());
 	return poll_until_stopped(options, *maps, *queues, **netlink, *interfaces, *lock);
 }
 

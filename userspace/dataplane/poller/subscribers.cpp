@@ -20,7 +20,7 @@ Subscribers::Subscribers(std::chrono::nanoseconds batch_period)
 
 Result<> Subscribers::start()
 {
-	return Sleep::over({}).map([this](Sleep &&sleep) {
+	return Sleep::over({}).transform([this](Sleep &&sleep) {
 		sleep_ = std::move(sleep);
 		thread_ = std::thread([this] { distribute(); });
 	});

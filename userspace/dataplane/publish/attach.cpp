@@ -89,7 +89,7 @@ Attached remove_default_program(const std::string &directory, const Nic &nic)
 }
 
 // Only `unavailable` means that the driver refuses. A race with another program or with a veth's peer passes.
-tl::unexpected<Error> attach_failure(const Nic &nic, int error)
+std::unexpected<Error> attach_failure(const Nic &nic, int error)
 {
 	const std::string what = "cannot attach XDP: " + bpf_error(error);
 	if (error == EBUSY || error == EEXIST)
@@ -163,9 +163,9 @@ Result<> replace_program(const std::string &directory, const Nic &nic, const Fd 
 {
 	const std::uint32_t id = info_of<bpf_prog_info>(from.get()).id;
 	if (xdp_attachment(nic.index).program_id == id)
-		return attach_native(directory, nic, to).map([](Attached) {});
+		return attach_native(directory, nic, to).transform([](Attached) {});
 	if (tc_program_id(nic.index) == id)
-		return attach_generic(directory, nic, to).map([](Attached) {});
+		return attach_generic(directory, nic, to).transform([](Attached) {});
 	return {};
 }
 

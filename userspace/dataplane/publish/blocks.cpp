@@ -17,7 +17,7 @@ namespace {
 // Each call computes the expiry again from two clocks, so equal expiries differ slightly.
 constexpr std::int64_t same_end_ns = 100'000'000;
 
-tl::unexpected<Error> unwritten()
+std::unexpected<Error> unwritten()
 {
 	return fail(bpf_error_kind(errno), "cannot write the map blocks: " + bpf_error(errno));
 }

@@ -136,33 +136,33 @@ Result<Corridor> Corridor::open(const CorridorSpec &spec)
 Result<Corridor> Corridor::open_all(const CorridorSpec &spec)
 {
 	if (auto sound = check_spec(spec); !sound)
-		return tl::unexpected(sound.error());
+		return std::unexpected(sound.error());
 	auto state = std::make_unique<State>();
 	state->spec = spec;
 	if (auto servable = state->ports.emplace(state->spec).check();
 	    !servable) // before anything is created
-		return tl::unexpected(servable.error());
+		return std::unexpected(servable.error());
 	if (auto dropped = drop_other_version(spec.bpffs); !dropped)
-		return tl::unexpected(dropped.error());
+		return std::unexpected(dropped.error());
 	auto maps = open_pinned_maps(spec.bpffs, spec.sizes);
 	if (!maps)
-		return tl::unexpected(maps.error());
+		return std::unexpected(maps.error());
 	state->maps = std::move(*maps);
 	auto *config = state->maps.config.as<nw_config>();
 	if (auto claimed = claim(config); !claimed)
-		return tl::unexpected(claimed.error());
+		return std::unexpected(claimed.error());
 	clear_flow_tags(state->maps.flow_tags.elements<__u64>());
 	if (auto opened = state->segments.emplace(spec.bpffs, state->maps, spec.sizes).open(); !opened)
-		return tl::unexpected(opened.error());
+		return std::unexpected(opened.error());
 	if (auto opened = state->address_sets.open(); !opened)
-		return tl::unexpected(opened.error());
+		return std::unexpected(opened.error());
 	state->maps.slow_path.as<nw_slow_path>()->flow_lines_max = static_cast<__u32>(std::min<std::uint64_t>(
 		spec.sizes.flow_lines_max, std::uint64_t{spec.sizes.flow_lines} * NW_FLOW_SEGMENTS));
 	config->policy_node_limit = spec.sizes.policy_nodes;
 	config->policy_decision_limit = spec.sizes.policy_decisions;
 	state->maps.ipv6_config.as<nw_ipv6_config>()->is_enabled = spec.forwards_ipv6;
 	if (auto opened = state->ports->open(state->maps); !opened)
-		return tl::unexpected(opened.error());
+		return std::unexpected(opened.error());
 	if (auto links = record_host_requests(state->maps))
 		state->host_request_links = std::move(*links);
 	else
@@ -320,13 +320,13 @@ Result<Explanation> Corridor::explain_frame(std::span<const std::byte> frame,
 	if (const std::lock_guard lock(state_->dry_program_loading); !program) {
 		auto loaded = load_dry_program(state_->maps, ingress);
 		if (!loaded)
-			return tl::unexpected(loaded.error());
+			return std::unexpected(loaded.error());
 		program = std::move(*loaded);
 	}
 	for (;;) { // again when a publish reused the half that decided, before its decision was read
 		auto report = ask(program, frame);
 		if (!report)
-			return tl::unexpected(report.error());
+			return std::unexpected(report.error());
 		Explanation explanation{};
 		explanation.verdict = NW_REPORT_VERDICT(report->flow_hash);
 		explanation.generation = report->generation;

@@ -29,7 +29,7 @@ Fd open_root_cgroup()
 	return {};
 }
 
-tl::unexpected<Error> failure(const char *action)
+std::unexpected<Error> failure(const char *action)
 {
 	return fail(bpf_error_kind(errno), text("cannot ", action, ": ", bpf_error(errno)));
 }

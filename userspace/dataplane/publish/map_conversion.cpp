@@ -37,7 +37,7 @@ Result<> extend_pinned(const std::string &directory, const bpf_map *created, boo
 	const auto old = Map::open_extended(path, bytes, Access::write);
 	const auto copy = Map::adopt(Fd(dup(bpf_map__fd(created))), draft, bytes);
 	if (!old || !copy)
-		return tl::unexpected(old ? copy.error() : old.error());
+		return std::unexpected(old ? copy.error() : old.error());
 	std::ranges::copy(old->elements<char>(), copy->as<char>());
 	if (is_config)
 		convert_config(*old->as<nw_config>(), *copy->as<nw_config>());

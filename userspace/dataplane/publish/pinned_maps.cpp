@@ -108,7 +108,7 @@ Result<bool> reuse_pinned(const std::string &directory, bpf_map *definition)
 		return false;
 	}
 	if (auto sound = check_shape(fd.get(), definition, path); !sound)
-		return tl::unexpected(sound.error());
+		return std::unexpected(sound.error());
 	if (bpf_map__reuse_fd(definition, fd.get()) != 0)
 		return fail(ErrorKind::internal, "cannot reuse " + path + ": " + bpf_error(errno));
 	return true;
@@ -215,9 +215,9 @@ Result<Fd> create_flow_segment(const std::string &path, std::uint32_t line_count
 Result<PinnedMaps> open_pinned_maps(const std::string &directory, const Sizes &sizes)
 {
 	if (auto made = make_directory(directory); !made)
-		return tl::unexpected(made.error());
+		return std::unexpected(made.error());
 	if (auto sound = check_bpf_file_system(directory); !sound)
-		return tl::unexpected(sound.error());
+		return std::unexpected(sound.error());
 	const Object object(neuwerk_bpf__open(), neuwerk_bpf__destroy);
 	if (!object)
 		return fail(ErrorKind::internal, "cannot open the XDP object: " + bpf_error(errno));
@@ -233,7 +233,7 @@ Result<PinnedMaps> open_pinned_maps(const std::string &directory, const Sizes &s
 	// An earlier version pinned these with fewer elements.
 	for (const bpf_map *map : {defined.verdicts, defined.poller_verdicts, defined.buckets})
 		if (auto grown = grow_pinned(directory + "/" + bpf_map__name(map), map); !grown)
-			return tl::unexpected(grown.error());
+			return std::unexpected(grown.error());
 	std::vector<bpf_map *> missing;
 	for (const MapRow &row : map_table()) {
 		bpf_map *definition = bpf_object__find_map_by_name(object->obj, row.name);
@@ -241,7 +241,7 @@ Result<PinnedMaps> open_pinned_maps(const std::string &directory, const Sizes &s
 			continue;
 		auto reused = reuse_pinned(directory, definition);
 		if (!reused)
-			return tl::unexpected(reused.error());
+			return std::unexpected(reused.error());
 		if (!*reused)
 			missing.push_back(definition);
 	}

@@ -155,7 +155,7 @@ Result<> Port::load(ProgramKind kind, PortPrograms &programs)
 {
 	if (program_ && kind == kind_)
 		return {};
-	return programs.load(port().interface, index_, kind).map([&](Fd program) {
+	return programs.load(port().interface, index_, kind).transform([&](Fd program) {
 		program_ = std::move(program);
 		capture_program_.reset();
 		kind_ = kind;
@@ -164,7 +164,7 @@ Result<> Port::load(ProgramKind kind, PortPrograms &programs)
 
 Result<> Port::start_capture(Fd program)
 {
-	return replace_program(spec_.bpffs, *nic_, program_, program).map([&] {
+	return replace_program(spec_.bpffs, *nic_, program_, program).transform([&] {
 		capture_program_ = std::move(program);
 	});
 }
@@ -196,10 +196,10 @@ Result<Attached> Port::attach_natively(bool is_multi_buffer)
 	return attached;
 }
 
-tl::unexpected<Error> Port::refused(const Error &error, bool is_generic)
+std::unexpected<Error> Port::refused(const Error &error, bool is_generic)
 {
 	if (error.kind == ErrorKind::conflict) // The message names the port.
-		return tl::unexpected(error);
+		return std::unexpected(error);
 	// The device may have disappeared meanwhile, which says nothing about its driver.
 	const auto now = inspect_nic(port().interface, nic_);
 	if (!is_generic && error.kind == ErrorKind::unavailable && now && now->index == nic_->index)

@@ -58,7 +58,7 @@ private:
 	[[nodiscard]] Result<> load(ProgramKind kind, PortPrograms &programs);
 	[[nodiscard]] Result<Attached> attach(ProgramKind kind, PortPrograms &programs);
 	[[nodiscard]] Result<Attached> attach_natively(bool is_multi_buffer);
-	[[nodiscard]] tl::unexpected<Error> refused(const Error &error, bool is_generic);
+	[[nodiscard]] std::unexpected<Error> refused(const Error &error, bool is_generic);
 	[[nodiscard]] const PortSpec &port() const
 	{
 		return spec_.ports[index_];

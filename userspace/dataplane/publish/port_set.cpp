@@ -111,7 +111,7 @@ Result<> PortSet::start_capture(const PinnedMaps &maps, const CaptureMaps &captu
 		auto program = programs.load(spec_.ports[i].interface, i, *kind);
 		lock.lock();
 		if (!program)
-			return tl::unexpected(program.error());
+			return std::unexpected(program.error());
 		if (ports_[i].kind() != kind)
 			return fail(ErrorKind::unavailable,
 				    "the data ports are changing their mode: try again");

@@ -213,7 +213,7 @@ Result<Fd> PortPrograms::load(const std::string &interface, std::uint32_t index,
 		generic = capture ? load_generic_program<tc_capture_bpf>(*this, Fd())
 				  : load_generic_program<generic_bpf>(*this,
 								      generic_program(spec.bpffs, interface));
-	return generic.map([](const Fd &program) { return Fd(dup(program.get())); });
+	return generic.transform([](const Fd &program) { return Fd(dup(program.get())); });
 }
 
 Result<Fd> load_dry_program(const PinnedMaps &maps, std::uint32_t index)

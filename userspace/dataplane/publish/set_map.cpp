@@ -16,7 +16,7 @@ namespace {
 
 constexpr std::uint32_t array_key = 0;
 
-tl::unexpected<Error> set_map_error(const std::string &verb)
+std::unexpected<Error> set_map_error(const std::string &verb)
 {
 	const int error = errno;
 	return fail(bpf_error_kind(error), "cannot " + verb + " the map address_sets: " + bpf_error(error));
@@ -32,7 +32,7 @@ Result<> SetMap::open()
 	Fd fd(bpf_map_get_fd_by_id(id));
 	if (!fd)
 		return set_map_error("open");
-	return Map::adopt(std::move(fd), "address_sets", sizeof(nw_set_node)).map([this](Map array) {
+	return Map::adopt(std::move(fd), "address_sets", sizeof(nw_set_node)).transform([this](Map array) {
 		array_ = std::move(array);
 	});
 }

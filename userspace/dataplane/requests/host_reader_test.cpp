@@ -85,7 +85,7 @@ TEST_CASE("a host that servers read differently is unreadable")
 {
 	for (const std::string &value : {"a b"s, "a,b"s, "a@b"s, "b%2ea"s, "b\0a"s, "b:80.a"s, ".b"s,
 					 "a\r\n .b"s, "a\r.b"s, std::string(70'000, ' ')})
-		CHECK_MESSAGE(hosts_in(text(get, "Host: ", value, "\r\n\r\n")).find('?') != std::string::npos,
+		CHECK_MESSAGE(hosts_in(text(get, "Host: ", value, "\r\n\r\n")).contains('?'),
 			      value.substr(0, 20));
 	for (const char *target : {"http:/b/", "http://a#@b/", "http://a\\@b/", "http:///b"})
 		expect(text("GET ", target, " HTTP/1.1\r\n\r\n"), "?");
@@ -95,9 +95,8 @@ TEST_CASE("an overlong request line does not hide the end of its authority")
 {
 	const std::string blanks(Http1Hosts::line_limit_bytes - 100, ' ');
 	CHECK(hosts_in(text("GET", blanks, "http://a.test:", std::string(200, '0'), "@b/ HTTP/1.1\r\n\r\n"))
-		      .find('?') != std::string::npos);
-	CHECK(hosts_in(text("CONNECT", blanks, blanks, "b:443 HTTP/1.1\r\n\r\n")).find('b') !=
-	      std::string::npos);
+		      .contains('?'));
+	CHECK(hosts_in(text("CONNECT", blanks, blanks, "b:443 HTTP/1.1\r\n\r\n")).contains('b'));
 }
 
 TEST_CASE("a body with certain framing is skipped")
@@ -179,7 +178,7 @@ TEST_CASE("a request that begins in a body that a server may ignore is followed 
 	expect(with_body("GET", get + "Host: b") + "\r\n" + post + "\r\n", "a b");
 	expect(with_body("GET", get + "X: ") + "GET http://a/ HTTP/1.1\r\n\r\n", "a -");
 	for (const std::string &body : {get + "X: ", get, "GET /?"s, "x\rGET /?"s, "POST / HTTP/1.0 "s})
-		CHECK_MESSAGE(hosts_in(with_body("GET", body) + upload).find('b') != std::string::npos, body);
+		CHECK_MESSAGE(hosts_in(with_body("GET", body) + upload).contains('b'), body);
 	expect(with_body("GET", get + "Host: ") + "a\r\n .b\r\n\r\n", "a ?");
 	expect(with_body("GET", "GE") + with_body("T", second), "a b");
 	// The server takes the next head and a part of its body for the body of the hidden request.

@@ -51,8 +51,8 @@ RequestShape shape_of(const LineWords &words)
 	for (std::size_t index = 2; index < words.count(); index++)
 		has_version |=
 			begins_with_version(words.word(index)) && (index == 2 || is_standard || has_capitals);
-	const bool has_target = second.starts_with('/') || second.find(":/") != std::string_view::npos ||
-				(method == "connect" && second.find(':') != std::string_view::npos);
+	const bool has_target = second.starts_with('/') || second.contains(":/") ||
+				(method == "connect" && second.contains(':'));
 	const int sign_count = int{has_target} + int{has_capitals} + int{words.count() == 2};
 	return {has_version || (is_standard && sign_count >= 2), ends_line};
 }
@@ -62,8 +62,7 @@ bool add_target(std::string_view method, std::string_view target, RequestedHosts
 {
 	RequestLine request = RequestLine::of(lower(text(method, ' ', target, " http/1.1")));
 	for (RequestedHost &host : request.hosts) {
-		host.is_tunnel =
-			lower(method).ends_with("connect") && target.find('/') == std::string_view::npos;
+		host.is_tunnel = lower(method).ends_with("connect") && !target.contains('/');
 		add_host(hosts, std::move(host));
 	}
 	return !request.hosts.empty();
@@ -138,7 +137,7 @@ void IgnoredBody::read_header(const std::string &line, RequestedHosts &hosts)
 	if (follows_host_ && (has_bare_cr_ || line.starts_with(' ') || line.starts_with('\t')))
 		add_host(hosts, RequestedHost::unreadable()); // The value may continue.
 	has_own_framing_ |= std::ranges::count(framing_headers, header.name) != 0 && header.value != "0";
-	follows_host_ = header.name == "host" && line.find(':') != std::string::npos;
+	follows_host_ = header.name == "host" && line.contains(':');
 	if (!follows_host_)
 		return;
 	add_host(hosts, RequestedHost::of(header.value));

@@ -31,7 +31,7 @@ RequestedHost RequestedHost::of(std::string_view authority)
 	const RequestedHost host{lower(authority.substr(0, authority.find_last_not_of('.') + 1))};
 	const bool is_valid = is_ipv6 ? consists_of(host.name, "0123456789abcdef:.")
 				      : consists_of(host.name, "abcdefghijklmnopqrstuvwxyz.0123456789-_");
-	const bool has_empty_label = host.name.starts_with('.') || host.name.find("..") != std::string::npos;
+	const bool has_empty_label = host.name.starts_with('.') || host.name.contains("..");
 	return is_valid && !has_empty_label && host.name.size() <= name_limit_bytes ? host : unreadable();
 }
 

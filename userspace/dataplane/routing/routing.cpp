@@ -12,7 +12,7 @@ Result<> Router::refresh()
 						     RTMGRP_LINK | RTMGRP_IPV4_RULE |
 							     netlink::group_bit(RTNLGRP_IPV6_RULE));
 		if (!questions || !changes)
-			return tl::unexpected(questions ? changes.error() : questions.error());
+			return std::unexpected(questions ? changes.error() : questions.error());
 		questions_ = std::move(*questions);
 		changes_ = std::move(*changes);
 	}
@@ -20,7 +20,7 @@ Result<> Router::refresh()
 		rules_.reset();
 	if (rules_)
 		return {};
-	return RuleSet::read().map([this](RuleSet rules) { rules_ = std::move(rules); });
+	return RuleSet::read().transform([this](RuleSet rules) { rules_ = std::move(rules); });
 }
 
 Result<ForwardedRoute> Router::route(Packet packet)
@@ -41,7 +41,7 @@ Result<ForwardedRoute> Router::route(Packet packet)
 Result<ForwardedRoute> Router::route_of_host(const Address &destination)
 {
 	const std::scoped_lock lock(mutex_);
-	return refresh().map([&] {
+	return refresh().transform([&] {
 		const Lookup found = look_up(*questions_, destination, 0);
 		return ForwardedRoute{found.outcome, found.hop};
 	});

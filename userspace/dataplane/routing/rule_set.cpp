@@ -64,7 +64,7 @@ Result<RuleSet> RuleSet::read()
 	const auto ipv4 = netlink::list_rules(AF_INET, rule_limit_count + 1),
 		   ipv6 = netlink::list_rules(AF_INET6, rule_limit_count + 1);
 	if (!ipv4 || !ipv6)
-		return tl::unexpected(ipv4 ? ipv6.error() : ipv4.error());
+		return std::unexpected(ipv4 ? ipv6.error() : ipv4.error());
 	return RuleSet(*ipv4, *ipv6, netlink::ifindex_of);
 }
 

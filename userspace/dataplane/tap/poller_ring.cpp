@@ -26,14 +26,14 @@ Result<std::unique_ptr<PollerRing>> PollerRing::open(const std::string &run_dire
 	const std::string path = text(run_directory, '/', file_name);
 	Fd file(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600));
 	if (!file || ftruncate(file.get(), sizeof(Layout)) != 0)
-		return tl::unexpected(system_error("create", path, errno));
+		return std::unexpected(system_error("create", path, errno));
 	// Without this, a full file system would end the poller with SIGBUS.
 	const off_t used_bytes = role == Role::reader ? sizeof(Layout) : offsetof(Layout, ring);
 	if (const int error = posix_fallocate(file.get(), 0, used_bytes); error != 0)
-		return tl::unexpected(system_error("allocate", path, error));
+		return std::unexpected(system_error("allocate", path, error));
 	void *memory = mmap(nullptr, sizeof(Layout), PROT_READ | PROT_WRITE, MAP_SHARED, file.get(), 0);
 	if (memory == MAP_FAILED)
-		return tl::unexpected(system_error("map", path, errno));
+		return std::unexpected(system_error("map", path, errno));
 	auto *shared = static_cast<Layout *>(memory);
 	if (role == Role::reader) {
 		std::atomic_ref(shared->control.until_ns) = 0;

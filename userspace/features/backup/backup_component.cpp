@@ -87,7 +87,7 @@ Result<RootKeyCopies> BackupComponent::root_key_copies(const cluster::RootKey &r
 		const auto tokens =
 			cluster::load_bootstrap_tokens(context_.files, token_path_of(context_.config));
 		if (!tokens && tokens.error().kind != ErrorKind::not_found)
-			return tl::unexpected(tokens.error());
+			return std::unexpected(tokens.error());
 		if (tokens)
 			for (const cluster::BootstrapToken &token : tokens->tokens)
 				if (token.may_enrol(cluster::Role::voter))

@@ -104,7 +104,7 @@ Result<> Balancer::open_listener()
 				   .is_plain = true,
 				   .is_for_metrics = true},
 				  {route}, api::Authenticate())
-		.map([this](std::unique_ptr<api::Server> server) { listener_ = std::move(server); });
+		.transform([this](std::unique_ptr<api::Server> server) { listener_ = std::move(server); });
 }
 
 // The details of the checks name interfaces, addresses and peers, so a probe gets none of them.

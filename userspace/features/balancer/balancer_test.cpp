@@ -66,7 +66,7 @@ TEST_CASE("a section that would open too much or could not work is refused")
 	for (const auto &[keys, error] : cases) {
 		const auto config = parse_config(yaml_with(keys), {}, balancer_sections);
 		const std::string said = config ? std::string(keys) + " is accepted" : config.error().what;
-		CHECK_MESSAGE(said.find(error) != std::string::npos, said);
+		CHECK_MESSAGE(said.contains(error), said);
 	}
 }
 

@@ -32,7 +32,8 @@ Result<> add_to_loopback(const Address &address)
 	if (!is_ipv4) // The kernel ignores the terminating zero of the string.
 		request.put(IFA_CACHEINFO,
 			    std::string(reinterpret_cast<const char *>(&deprecated), sizeof deprecated));
-	return netlink::change(request, {EEXIST}, "add address", format_address(address)).map([](bool) {});
+	return netlink::change(request, {EEXIST}, "add address", format_address(address)).transform([](bool) {
+	});
 }
 
 Result<> ensure_on_loopback(const Address &address, HostBefore &before)

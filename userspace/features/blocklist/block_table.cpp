@@ -38,7 +38,7 @@ private:
 
 std::string canonical_network(const std::string &subject)
 {
-	return parse_network(subject).map(format_network).value_or("");
+	return parse_network(subject).transform(format_network).value_or("");
 }
 
 } // namespace

@@ -107,7 +107,7 @@ Result<std::optional<LinkHost>> BlockedHosts::examine(const Address &address)
 	const auto table = links_.neighbours().value_or(std::vector<netlink::Neighbour>());
 	auto host = look_at(address, known_host(address), table);
 	if (host)
-		return keep(address, *host, clock_.now() + request_timeout).map([&] { return host; });
+		return keep(address, *host, clock_.now() + request_timeout).transform([&] { return host; });
 	const std::scoped_lock lock(mutex_);
 	hosts_.erase(address);
 	return host;

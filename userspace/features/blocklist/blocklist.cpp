@@ -30,7 +30,7 @@ Result<Network> normalise_subject(Restriction &block)
 	if (written.starts_with('[') && written.ends_with(']'))
 		written = written.substr(1, written.size() - 2);
 	// A dual-stack server logs an IPv4 client as ::ffff:192.0.2.7, which parse_address() reads as IPv4.
-	auto network = parse_network(parse_address(written).map(format_address).value_or(written));
+	auto network = parse_network(parse_address(written).transform(format_address).value_or(written));
 	const auto endpoint = parse_endpoint(written);
 	if (const auto host =
 		    endpoint ? endpoint->address : parse_address(written.substr(0, written.find('%')));
@@ -247,7 +247,7 @@ void Blocklist::follow_hosts(const std::stop_token &stop)
 			reports.reset();
 		else if (!reports)
 			(void)netlink::Socket::open(NETLINK_ROUTE, netlink::group_bit(RTNLGRP_NEIGH))
-				.map([&](netlink::Socket &&opened) { reports = std::move(opened); });
+				.transform([&](netlink::Socket &&opened) { reports = std::move(opened); });
 		bool has_news = hosts_->has_new_blocks() || context_.clock.now() >= due;
 		pollfd readable{reports ? reports->fd() : -1, POLLIN, 0};
 		const auto on_report = [&](const netlink::Message &report) {

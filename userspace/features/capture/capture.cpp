@@ -134,9 +134,9 @@ Result<std::unique_ptr<capture::Session>> Capture::open_session(const capture::R
 	names.prepare();
 	capture::Session::Rings rings;
 	const auto keep = [&](auto ring) { rings.push_back(std::move(ring)); };
-	NW_TRY(PollerRing::open(context_.config.paths.run, PollerRing::Role::reader).map(keep).and_then([&] {
-		return context_.enforcer.tap()->open_ring().map(keep);
-	}));
+	NW_TRY(PollerRing::open(context_.config.paths.run, PollerRing::Role::reader)
+		       .transform(keep)
+		       .and_then([&] { return context_.enforcer.tap()->open_ring().transform(keep); }));
 	const capture::Recorder::Origin origin{context_.version, own_node_name(context_.config), now_ns(),
 					       nanoseconds_of(std::chrono::system_clock::now())};
 	return std::make_unique<capture::Session>(request, origin, std::move(rings), std::move(names));
@@ -191,7 +191,7 @@ Result<api::Response> Capture::read_capture(const api::Call &call)
 Result<api::Response> Capture::stop_capture(const api::Call &call)
 {
 	const std::scoped_lock lock(mutex_);
-	return check_id(call).map([&] {
+	return check_id(call).transform([&] {
 		session_->stop("stopped", now_ns());
 		return summary_response(session_->recorder().summary());
 	});

@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::uint32_t first_metadata_offset = 0xfffff000; // SKF_AD_OFF
 
-tl::unexpected<Error> invalid_filter(std::string_view reason)
+std::unexpected<Error> invalid_filter(std::string_view reason)
 {
 	return fail(ErrorKind::invalid_argument, "invalid filter: " + printable(reason));
 }
@@ -45,7 +45,7 @@ Result<nw_filter> compile_filter(const std::string &expression)
 {
 	if (expression.size() > expression_limit_bytes)
 		return invalid_filter(text("it is longer than ", expression_limit_bytes, " bytes"));
-	if (expression.find('\0') != std::string::npos)
+	if (expression.contains('\0'))
 		return invalid_filter("it contains a null byte");
 	const std::unique_ptr<pcap_t, void (*)(pcap_t *)> compiler(
 		pcap_open_dead(DLT_EN10MB, NW_CAPTURE_FRAME_BYTES), pcap_close);

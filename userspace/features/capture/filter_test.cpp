@@ -97,8 +97,7 @@ TEST_CASE("a bad parameter of a capture is refused by name")
 		CAPTURE(each.first);
 		const auto request = request_of(each.first);
 		REQUIRE(!request);
-		CHECK_MESSAGE(request.error().what.find(each.second) != std::string::npos,
-			      request.error().what);
+		CHECK_MESSAGE(request.error().what.contains(each.second), request.error().what);
 	}
 	CHECK(request_of("address=10.0.0.2&address=2001:db8::/32&port=1-9&proto=6&snaplen=0"));
 }

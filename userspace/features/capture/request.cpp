@@ -11,7 +11,7 @@ namespace neuwerk::capture {
 
 namespace {
 
-tl::unexpected<Error> invalid_value(std::string_view key, std::string_view value, std::string_view reason)
+std::unexpected<Error> invalid_value(std::string_view key, std::string_view value, std::string_view reason)
 {
 	return fail(ErrorKind::invalid_argument,
 		    text("invalid ", key, " value: ", printable(value), ": ", reason));
@@ -105,7 +105,7 @@ Result<> read_filters(const api::Call &call, Request &request)
 			request.settings.flow = flow;
 			return compile_filter(request.expression);
 		})
-		.map([&](const nw_filter &expression) { request.settings.expression = expression; });
+		.transform([&](const nw_filter &expression) { request.settings.expression = expression; });
 }
 
 } // namespace
@@ -128,7 +128,7 @@ Result<Request> read_request(const api::Call &call, std::span<const dataplane::P
 	      read_verdicts(call, request.settings), read_interfaces(call, ports, request),
 	      read_filters(call, request)})
 		if (!read)
-			return tl::unexpected(read.error());
+			return std::unexpected(read.error());
 	if (snap_bytes == 0 || snap_bytes > NW_CAPTURE_FRAME_BYTES)
 		snap_bytes = NW_CAPTURE_FRAME_BYTES;
 	request.settings.snap_bytes = static_cast<__u32>(snap_bytes);

@@ -69,7 +69,7 @@ TEST_CASE_FIXTURE(Rig, "packets of both rings are merged by time, and a rule's n
 	CHECK(summary().packets == 4);
 	CHECK(std::ranges::is_sorted(std::array{all.find("first"), all.find("second"), all.find("third"),
 						all.find("fourth"), all.size()}));
-	CHECK(all.find("rule=group/a\\nrule") != std::string::npos);
+	CHECK(all.contains("rule=group/a\\nrule"));
 }
 
 TEST_CASE_FIXTURE(Rig, "a slow client costs bounded memory, and every packet is written or counted as lost")
@@ -135,6 +135,6 @@ TEST_CASE_FIXTURE(Rig, "a repeated read gets the same bytes, and any other offse
 	session->advance(start_ns);
 	CHECK(session->read(0, start_ns).value() == header);
 	CHECK(!session->read(1, start_ns));
-	CHECK(session->read(header.size(), start_ns).value().find("packet") != std::string::npos);
+	CHECK(session->read(header.size(), start_ns).value().contains("packet"));
 	CHECK(!session->read(0, start_ns));
 }

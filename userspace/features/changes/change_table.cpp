@@ -108,7 +108,7 @@ Result<boost::json::array> ChangeTable::list(const history::Filter &filter, std:
 			items.emplace_back(std::move(*entry));
 		return items.size() <= limit;
 	};
-	return history::for_each_row(std::move(statement), take).map([&] { return std::move(items); });
+	return history::for_each_row(std::move(statement), take).transform([&] { return std::move(items); });
 }
 
 // A number beyond the last one is of a file that was lost.
@@ -127,7 +127,7 @@ Result<boost::json::array> ChangeTable::list_after(std::int64_t number)
 			items.emplace_back(std::move(*entry)).get_object()["number"] = row.integer(1);
 		return true;
 	};
-	return history::for_each_row(std::move(statement), take).map([&] { return std::move(items); });
+	return history::for_each_row(std::move(statement), take).transform([&] { return std::move(items); });
 }
 
 } // namespace neuwerk::daemon

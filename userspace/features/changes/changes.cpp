@@ -109,7 +109,7 @@ api::Response Changes::list(api::Services &services, const api::Call &call)
 				 ? ChangeCopier::answer(*table_, cluster_.node_id(), query.text("after"))
 				 : table_->list(filter, kind, limit);
 	if (!own || is_own_list)
-		return api::own_report(own.map(
+		return api::own_report(own.transform(
 			[](const boost::json::array &items) { return boost::json::serialize(items); }));
 	history::Page page(limit);
 	const auto add = std::bind_front(&history::Page::add, &page);

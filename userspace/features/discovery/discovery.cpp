@@ -46,7 +46,7 @@ TagDiscovery::TagDiscovery(Context &context, PolicyComponent &policy, Distributi
 	policy.on_reload([this] {
 		(void)read_config(context_.files, context_.config_path, context_.config.flags,
 				  context_.config.sections)
-			.map([this](const Config &fresh) { configure_client(fresh); });
+			.transform([this](const Config &fresh) { configure_client(fresh); });
 	});
 }
 

@@ -37,7 +37,7 @@ Result<std::vector<Endpoint>> Group::find_seeds(aws::Client &client, const Endpo
 							  is_ipv4 ? "" : " and an IPv6 address"));
 	count_listing(listing);
 	std::ranges::sort(seeds, {}, &Endpoint::address);
-	return listing.map([&](const Instances &) { return std::move(seeds); });
+	return listing.transform([&](const Instances &) { return std::move(seeds); });
 }
 
 void Group::find_unreported(aws::Client &client, const NodeRegistry &registry)

@@ -43,13 +43,14 @@ struct FakeGroup {
 	std::function<void()> after_list = [] {};
 	Result<> forgetting;
 	Texts forgotten;
-	NodeRegistry registry{
-		[this] {
-			auto listed = nodes;
-			after_list();
-			return listed;
-		},
-		[this](const Node &node) { return forgetting.map([&] { forgotten.push_back(node.id); }); }};
+	NodeRegistry registry{[this] {
+				      auto listed = nodes;
+				      after_list();
+				      return listed;
+			      },
+			      [this](const Node &node) {
+				      return forgetting.transform([&] { forgotten.push_back(node.id); });
+			      }};
 
 	void add_down(std::size_t count)
 	{
@@ -241,7 +242,7 @@ TEST_CASE("an incomplete tag is refused with the reason")
 	for (const auto &[file, reason] : mistakes) {
 		const auto config = daemon::parse_config(file, {}, discovery_sections);
 		const std::string said = config ? "accepted" : config.error().what;
-		CHECK_MESSAGE(said.find(reason) != std::string::npos, said);
+		CHECK_MESSAGE(said.contains(reason), said);
 	}
 }
 

@@ -62,7 +62,7 @@ Result<Instances> describe_instances(aws::Client &client, const std::vector<Filt
 					found[id] = instance_of(item);
 	});
 	if (!listed)
-		return tl::unexpected(listed.error().to_error());
+		return std::unexpected(listed.error().to_error());
 	return found;
 }
 

@@ -28,7 +28,7 @@ Result<Sweep> sweep(aws::Client &client, const NodeRegistry &registry)
 {
 	const auto before = registry.list();
 	if (!before)
-		return tl::unexpected(before.error());
+		return std::unexpected(before.error());
 	std::set<std::string> ids;
 	for (const Node &node : *before)
 		if (node.is_down && is_instance_id(node.instance_id))

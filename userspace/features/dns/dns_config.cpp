@@ -32,21 +32,23 @@ Result<names::Upstream> parse_upstream(const std::string &written)
 {
 	constexpr std::string_view scheme = "tls://";
 	const auto plain = [](const Endpoint &endpoint) { return names::Upstream{endpoint}; };
-	if (!written.starts_with(scheme) && written.find("://") != std::string::npos)
+	if (!written.starts_with(scheme) && written.contains("://"))
 		return refuse(text('\'', written, "' is not ADDRESS:PORT or tls://ADDRESS:PORT#NAME"));
 	if (!written.starts_with(scheme))
-		return parse_server(written, DnsConfig::port).map(plain);
+		return parse_server(written, DnsConfig::port).transform(plain);
 	const std::size_t mark = std::min(written.find('#'), written.size());
 	auto upstream =
-		parse_server(written.substr(scheme.size(), mark - scheme.size()), tls_port).map(plain);
+		parse_server(written.substr(scheme.size(), mark - scheme.size()), tls_port).transform(plain);
 	if (!upstream && hosts::looks_like_name(written.substr(scheme.size(), mark - scheme.size())) &&
-	    written.find('[') == std::string::npos)
+	    !written.contains('['))
 		return refuse(text('\'', written, "' needs the server's address: write tls://ADDRESS#NAME"));
 	if (!upstream)
 		return upstream;
 	const auto name = mark == written.size() ? format_address(upstream->endpoint.address)
 						 : parse_host_name(written.substr(mark + 1));
-	return name.map([&](const std::string &read) { return names::Upstream{upstream->endpoint, read}; });
+	return name.transform([&](const std::string &read) {
+		return names::Upstream{upstream->endpoint, read};
+	});
 }
 
 std::string format_upstream(const names::Upstream &upstream)

@@ -59,7 +59,7 @@ TEST_CASE("an error in the section dns names its key and its cause")
 	      {"close: {dns: true}", "dns.upstreams: missing"}}) {
 		const auto read = parse_config(with_dns(keys), {}, sections);
 		const std::string said = read ? "it is valid" : read.error().what;
-		CHECK_MESSAGE(said.find(words) != std::string::npos, said);
+		CHECK_MESSAGE(said.contains(words), said);
 	}
 }
 

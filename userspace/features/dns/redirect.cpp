@@ -71,8 +71,8 @@ void DnsRedirect::run(const std::stop_token &stop)
 	for (std::unique_lock lock(mutex_); !stop.stop_requested();) {
 		const std::string wanted = rules_;
 		lock.unlock();
-		const bool is_present = wanted == installed &&
-					nft("list table ", table).output.find(" dnat ") != std::string::npos;
+		const bool is_present =
+			wanted == installed && nft("list table ", table).output.contains(" dnat ");
 		std::string fault = is_present ? "" : install(wanted);
 		installed = fault.empty() ? wanted : "";
 		lock.lock();

@@ -51,8 +51,8 @@ Result<GrantFilter> name_filter(const api::Call &call)
 		if (written.empty())
 			return {};
 		return parse(written)
-			.map([&](const auto &value) { out = value; })
-			.map_error([&](const Error &error) {
+			.transform([&](const auto &value) { out = value; })
+			.transform_error([&](const Error &error) {
 				return Error{ErrorKind::invalid_argument, text(key, ": ", error.what)};
 			});
 	};
@@ -181,7 +181,7 @@ void add_dns_routes(api::Routes &routes, const NameLookup &lookup, AddressSets &
 	     .query = {"name", "ip", "client", "limit"},
 	     .schemas = {grant_schema, grants_schema}},
 	    [&](const api::Call &call) {
-		    return name_filter(call).map([&](const GrantFilter &filter) {
+		    return name_filter(call).transform([&](const GrantFilter &filter) {
 			    return json::serialize(list_json(lookup.grants(filter)));
 		    });
 	    });

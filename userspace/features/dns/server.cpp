@@ -71,7 +71,7 @@ void DnsServer::listen(const std::vector<Endpoint> &endpoints,
 	Result<> outcome;
 	if (!service_)
 		outcome = names::Service::start(dependencies())
-				  .map([this](std::unique_ptr<names::Service> started) {
+				  .transform([this](std::unique_ptr<names::Service> started) {
 					  service_ = std::move(started);
 				  });
 	outcome = outcome.and_then([&] { return service_->listen(endpoints); });

@@ -147,7 +147,7 @@ DirectMessages::Response ZoneGateways::on_greeting(const Link &link, fabric::Nod
 		return DirectMessages::response_of(
 			fail(ErrorKind::conflict, "this node knows no such member of its zone"));
 	if (const auto sent = message.grant_greeting().wants_all() ? send_all(link, from) : Result<>(); !sent)
-		return DirectMessages::response_of(tl::unexpected(sent.error()));
+		return DirectMessages::response_of(std::unexpected(sent.error()));
 	return own_state();
 }
 

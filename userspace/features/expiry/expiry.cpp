@@ -38,7 +38,7 @@ Result<> Expiry::start(Phase phase)
 
 Result<> Expiry::swap_policy(const PolicySwap &, const std::function<Result<>()> &activate)
 {
-	return activate().map([this] { (void)context_.loop.post([this] { supervise(); }); });
+	return activate().transform([this] { (void)context_.loop.post([this] { supervise(); }); });
 }
 
 void Expiry::supervise()
@@ -86,7 +86,7 @@ Result<pid_t> Expiry::launch(const policy::Resolved &resolved) const
 	const std::string bytes = encode_job(job);
 	const Fd input(memfd_create("expiry-job", MFD_CLOEXEC));
 	if (!input || write(input.get(), bytes.data(), bytes.size()) != std::ssize(bytes))
-		return tl::unexpected(system_error("write", "the job of neuwerk-expiry", errno));
+		return std::unexpected(system_error("write", "the job of neuwerk-expiry", errno));
 	return spawn({std::string(expiry_process_name)}, {"/proc/self/exe", input.get()});
 }
 

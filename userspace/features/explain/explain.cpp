@@ -50,7 +50,7 @@ Result<model::Packet> packet_of(const v1::ExplainRequest &request)
 				    check_number("icmp_type", request.icmp_type(), 255),
 				    check_number("icmp_code", request.icmp_code(), 255)})
 		if (!checked)
-			return tl::unexpected(checked.error());
+			return std::unexpected(checked.error());
 	return model::Packet{.source = *source,
 			     .destination = *destination,
 			     .protocol = *protocol,
@@ -327,7 +327,7 @@ Result<std::string> explain_by_address(NodeMonitor &node, const NameLookup *dns,
 		named = node.explain(packet, &assumed);
 	}
 	if (!named)
-		return tl::unexpected(named.error());
+		return std::unexpected(named.error());
 	boost::json::object answer = answer_of(*named);
 	add_inspection(answer, prediction);
 	add_sets(answer, sets, *named, packet, dns ? dns->name_of(packet.destination) : "");

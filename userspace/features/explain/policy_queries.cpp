@@ -60,7 +60,7 @@ Result<std::string> NodePolicyQueries::diff_policies(const std::string &from, co
 
 Result<std::string> NodePolicyQueries::test_policy(const std::string &document)
 {
-	return node_.compile(document).map(
+	return node_.compile(document).transform(
 		[](const NodeMonitor::Draft &draft) { return test_report(draft.policy, draft.compiled); });
 }
 

@@ -51,7 +51,7 @@ std::string ContentStore::part_key(std::size_t bucket, char slot) const
 
 Result<MaybeHead> ContentStore::head(bool is_held) const
 {
-	return store_.get(head_key(is_held)).map([](const std::optional<state::Record> &record) {
+	return store_.get(head_key(is_held)).transform([](const std::optional<state::Record> &record) {
 		return record ? MaybeHead(sets::FeedHead::parse(record->value)) : std::nullopt;
 	});
 }
@@ -84,7 +84,7 @@ Result<sets::SharedList> ContentStore::load(const sets::SharedList &known) const
 {
 	auto stored = head(false);
 	if (!stored || !*stored)
-		return stored.map([](const MaybeHead &) { return sets::SharedList(); });
+		return stored.transform([](const MaybeHead &) { return sets::SharedList(); });
 	if ((*stored)->stored_parts.size() != sets::bucket_count)
 		return fail(ErrorKind::corrupt, text("record ", head_key(false), " is damaged"));
 	sets::Parts parts = known ? known->parts : sets::Parts();
@@ -105,7 +105,7 @@ Result<Operations> ContentStore::stage(const sets::Parts &parts, sets::FeedHead 
 {
 	const auto enforced = this->head(false), held = this->head(true);
 	if (!enforced || !held)
-		return tl::unexpected(enforced ? held.error() : enforced.error());
+		return std::unexpected(enforced ? held.error() : enforced.error());
 	Operations pending{guard};
 	std::size_t pending_bytes = 0;
 	head.stored_parts.assign(sets::bucket_count, {});

@@ -15,7 +15,7 @@ namespace {
 constexpr std::size_t text_limit_bytes = 4096, list_limit_count = 64;
 constexpr std::int64_t spamhaus_pause_s = 3600;
 
-tl::unexpected<Error> invalid(std::string what)
+std::unexpected<Error> invalid(std::string what)
 {
 	return fail(ErrorKind::invalid_argument, std::move(what));
 }
@@ -36,7 +36,7 @@ Result<> check_source(const Definition &feed)
 		    colon == 0 || colon >= header.find(' ') || colon + 1 >= header.size())
 			return invalid("headers: write each as 'Name: value'");
 	for (const std::string &each : feed.selection)
-		if (each.find('=') == std::string::npos)
+		if (!each.contains('='))
 			return invalid(text("select: write '", each, "' as KEY=VALUE"));
 	if (feed.url.empty())
 		return feed.headers.empty() ? Result<>() : invalid("headers: they need a url");
@@ -137,8 +137,7 @@ std::string Definition::source() const
 	const auto parts = api::parse_url(url);
 	if (!parts)
 		return "upload";
-	const std::string host =
-		parts->host.find(':') == std::string::npos ? parts->host : text('[', parts->host, ']');
+	const std::string host = !parts->host.contains(':') ? parts->host : text('[', parts->host, ']');
 	return text(parts->scheme, "://", host, parts->port.empty() ? "" : ":", parts->port);
 }
 

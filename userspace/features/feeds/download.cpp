@@ -25,24 +25,21 @@ std::string with_parameter(std::string_view url, std::string_view key, std::stri
 		    old != std::string_view::npos)
 			return text(url.substr(0, old + 1), key, '=', percent_encoded(value),
 				    url.substr(std::min(url.find('&', old + 1), url.size())));
-	return text(url, url.find('?') == std::string_view::npos ? '?' : '&', key, '=',
-		    percent_encoded(value));
+	return text(url, !url.contains('?') ? '?' : '&', key, '=', percent_encoded(value));
 }
 
 bool is_taxii_collection(const Definition &feed)
 {
-	return feed.url.find("/collections/") != std::string::npos &&
-	       feed.url.find("/objects") != std::string::npos;
+	return feed.url.contains("/collections/") && feed.url.contains("/objects");
 }
 
 std::string first_url(const Definition &feed)
 {
 	const std::string url = lower(feed.url);
-	if (feed.source() == "https://endpoints.office.com" &&
-	    url.find("clientrequestid=") == std::string::npos)
+	if (feed.source() == "https://endpoints.office.com" && !url.contains("clientrequestid="))
 		return with_parameter(feed.url, "clientRequestId", crypto::random_uuid());
 	// Medallion fails on the second page of a request without a limit.
-	if (is_taxii_collection(feed) && url.find("limit=") == std::string::npos)
+	if (is_taxii_collection(feed) && !url.contains("limit="))
 		return with_parameter(feed.url, "limit", text(taxii_page_count));
 	return feed.url;
 }
@@ -62,9 +59,8 @@ std::vector<std::string> headers_of(const Definition &feed)
 // A server pages by `next`, or else by the time at which it added the last object (TAXII 2.1, section 3.5).
 std::string next_url_of(const Definition &feed, api::OutboundResponse &page)
 {
-	const auto envelope = page.body.find("\"more\"") == std::string::npos
-				      ? std::nullopt
-				      : json_fields::object_of(page.body);
+	const auto envelope =
+		!page.body.contains("\"more\"") ? std::nullopt : json_fields::object_of(page.body);
 	const boost::json::value *more = envelope ? envelope->if_contains("more") : nullptr;
 	if (!more || *more != true)
 		return {};
@@ -80,7 +76,7 @@ std::string validator_in(api::OutboundResponse &response, const std::string &nam
 	return value.size() <= validator_limit_bytes && printable_ascii(value) == value ? value : "";
 }
 
-tl::unexpected<Error> status_error(int status, std::size_t page)
+std::unexpected<Error> status_error(int status, std::size_t page)
 {
 	const char *meaning = status == 401 || status == 403   ? ": the key is missing or not accepted"
 			      : status == 404 || status == 410 ? ": the list is not at this URL"

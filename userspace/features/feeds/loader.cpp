@@ -52,13 +52,13 @@ void Loader::note_change(std::string_view key)
 Result<sets::SharedList> Loader::read(const std::string &feed, const sets::SharedList &known) const
 {
 	if (feed == sets::threats_off_list)
-		return api::read_threat_intel(store_).map([](const api::ThreatIntel &settings) {
+		return api::read_threat_intel(store_).transform([](const api::ThreatIntel &settings) {
 			return settings.is_enabled ? nullptr : std::make_shared<const sets::List>();
 		});
 	if (auto stored = ContentStore(store_, feed).load(known); !stored || *stored)
 		return stored;
 	return store_.get(text(records::key::feed_statuses, feed))
-		.map([](const std::optional<state::Record> &record) {
+		.transform([](const std::optional<state::Record> &record) {
 			const Status status = record ? Status::parse(record->value) : Status();
 			return status.has_entries() || (status.error + status.hold_reason).empty()
 				       ? nullptr

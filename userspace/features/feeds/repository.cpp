@@ -42,10 +42,11 @@ std::vector<std::string> pages_of(std::string content)
 Result<StoredFeed> Repository::stored_of(const state::Record &definition) const
 {
 	auto feed = NW_TRY(Definition::of_record(definition.value, deps_.sealing));
-	return deps_.store.get(status_key(feed.name)).map([&](const std::optional<state::Record> &status) {
-		return StoredFeed{std::move(feed), Status::parse(status ? status->value : ""),
-				  status ? status->revision : 0};
-	});
+	return deps_.store.get(status_key(feed.name))
+		.transform([&](const std::optional<state::Record> &status) {
+			return StoredFeed{std::move(feed), Status::parse(status ? status->value : ""),
+					  status ? status->revision : 0};
+		});
 }
 
 Result<StoredFeed> Repository::get(const std::string &name) const
@@ -60,7 +61,7 @@ Result<StoredFeed> Repository::get(const std::string &name) const
 Result<std::vector<StoredFeed>> Repository::list() const
 {
 	return deps_.store.list(records::key::feed_definitions)
-		.map([&](const std::vector<state::Record> &records) {
+		.transform([&](const std::vector<state::Record> &records) {
 			std::vector<StoredFeed> all;
 			for (const state::Record &record : records)
 				if (auto feed = stored_of(record))
@@ -80,7 +81,7 @@ Result<> Repository::write(StoredFeed &feed, Operations operations, const std::s
 	const auto written = deps_.store.write({std::move(operations), actor});
 	if (!written && written.error().kind == ErrorKind::conflict)
 		return fail(ErrorKind::conflict, "the feed was changed meanwhile: try again");
-	return written.map([&](state::Index) { feed.revision++; });
+	return written.transform([&](state::Index) { feed.revision++; });
 }
 
 Result<Version> Repository::read(const Definition &feed, std::vector<std::string> pages)
@@ -133,7 +134,9 @@ Result<> Repository::store_version(StoredFeed &feed, Version version, Operations
 			append(operations, std::move(more));
 			return write(feed, std::move(operations), actor);
 		})
-		.map([&] { (void)deps_.load(name); }); // /ready reports a failure, and the node tries again.
+		.transform([&] {
+			(void)deps_.load(name);
+		}); // /ready reports a failure, and the node tries again.
 }
 
 Result<> Repository::put(const Definition &feed, std::optional<std::string> content, const std::string &actor,
@@ -176,7 +179,7 @@ Result<> Repository::put(const Definition &feed, std::optional<std::string> cont
 	const ContentStore stored(deps_.store, feed.name);
 	auto enforced = stored.head(false), held = is_new_source ? std::nullopt : stored.head(true);
 	if (!enforced || !held)
-		return tl::unexpected(enforced ? held.error() : enforced.error());
+		return std::unexpected(enforced ? held.error() : enforced.error());
 	if (*enforced)
 		(*enforced)->severity = feed.severity;
 	return stored.keep(*enforced, *held)
@@ -184,7 +187,7 @@ Result<> Repository::put(const Definition &feed, std::optional<std::string> cont
 			append(operations, std::move(heads));
 			return write(next, std::move(operations), actor);
 		})
-		.map([&] { (void)deps_.load(feed.name); });
+		.transform([&] { (void)deps_.load(feed.name); });
 }
 
 Result<> Repository::upload(const std::string &name, std::string content, const std::string &actor)
@@ -223,7 +226,7 @@ Result<> Repository::approve(const std::string &name, std::string_view id, const
 	auto held = feed.and_then([&](const StoredFeed &) { return content.head(true); });
 	if (!held || !*held)
 		return held ? fail(ErrorKind::conflict, "no version of the feed awaits approval")
-			    : tl::unexpected(held.error());
+			    : std::unexpected(held.error());
 	if (!id.empty() && id != feed->status.held.id)
 		return fail(ErrorKind::conflict, "another version awaits approval now: review that one");
 	if (auto fits = deps_.check_size(name, feed->status.held); !fits)
@@ -244,10 +247,10 @@ Result<> Repository::erase(const std::string &name, const std::string &actor)
 {
 	const std::scoped_lock lock(write_mutex_);
 	if (const auto feed = get(name); !feed && feed.error().kind == ErrorKind::not_found)
-		return tl::unexpected(feed.error());
+		return std::unexpected(feed.error());
 	Operations operations = ContentStore(deps_.store, name).erase_all();
 	append(operations, {state::erase(definition_key(name)), state::erase(status_key(name))});
-	return deps_.store.write({std::move(operations), actor}).map([&](state::Index) {
+	return deps_.store.write({std::move(operations), actor}).transform([&](state::Index) {
 		(void)deps_.load(name);
 	});
 }

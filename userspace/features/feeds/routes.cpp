@@ -97,7 +97,7 @@ Result<std::optional<std::string>> content_of(std::string_view body)
 	api::Fields fields(body);
 	fields.optional("content_base64", encoded);
 	if (const auto read = fields.result(); !read || !encoded)
-		return read.map([] { return std::optional<std::string>(); });
+		return read.transform([] { return std::optional<std::string>(); });
 	auto content = crypto::from_base64(*encoded);
 	if (!content)
 		return fail(ErrorKind::invalid_argument, "content_base64: it is not padded Base64");
@@ -118,7 +118,7 @@ public:
 
 	[[nodiscard]] Result<json::value> list(const Call &) const
 	{
-		return repository().list().map([&](const std::vector<StoredFeed> &all) {
+		return repository().list().transform([&](const std::vector<StoredFeed> &all) {
 			json::array views;
 			for (const StoredFeed &feed : all)
 				views.push_back(view_of(feed));
@@ -130,7 +130,7 @@ public:
 	{
 		const auto count = entry_count_of(call);
 		return count.and_then([&](std::size_t) { return repository().get(call.parameters.at(0)); })
-			.map([&](const StoredFeed &feed) {
+			.transform([&](const StoredFeed &feed) {
 				json::object view = view_of(feed);
 				if (const sets::SharedList list =
 					    deps_.sets.lists(sets::ListKind::feed)[feed.definition.name];
@@ -198,7 +198,7 @@ public:
 		if (deps_.is_policy_provisional() && repository().get(name))
 			return fail(ErrorKind::conflict, "a policy change awaits confirmation or is rolling "
 							 "out, and its rollback may need this feed");
-		return repository().erase(name, call.subject.sub).map([] { return json::value(); });
+		return repository().erase(name, call.subject.sub).transform([] { return json::value(); });
 	}
 
 	[[nodiscard]] Result<json::value> preview(const Call &call) const
@@ -216,7 +216,7 @@ public:
 			return content ? pages_of(std::move(*content))
 				       : repository()
 						 .preview(*feed, options)
-						 .pages.map_error([](const Error &error) {
+						 .pages.transform_error([](const Error &error) {
 							 return Error{ErrorKind::invalid_argument,
 								      "the download failed: " + error.what};
 						 });
@@ -226,7 +226,7 @@ public:
 			.and_then([&](std::vector<std::string> &&pages) {
 				return repository().read(*feed, std::move(pages));
 			})
-			.map([&](const Version &version) {
+			.transform([&](const Version &version) {
 				json::object view = json_of(version.summary);
 				view["entries"] = entries_of(version.parts, *count);
 				return json::value(std::move(view));

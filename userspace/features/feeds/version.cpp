@@ -266,7 +266,7 @@ Result<Version> read_version(std::vector<std::string> pages, const Definition &f
 			      feed.read_options(now_s));
 	pages.clear();
 	if (!read)
-		return tl::unexpected(read.error());
+		return std::unexpected(read.error());
 	ListBuilder builder(*read, feed, never_blocked);
 	for (const Entry &entry : std::exchange(read->entries, {})) {
 		builder.add(entry);

@@ -53,11 +53,11 @@ Result<ItemsByNode> DataPlanePeers::collect(const api::Call &call, const api::Re
 	const auto lists = [this](Part part) { return FleetTotals(plane_.gather(part)).reports(part); };
 	switch (report.kind) {
 	case Kind::findings:
-		return api::finding_filter(call).map([&](const api::FindingFilter &filter) {
+		return api::finding_filter(call).transform([&](const api::FindingFilter &filter) {
 			return matching_findings(lists(Part::findings), filter);
 		});
 	case Kind::threats:
-		return api::threat_query(store_, call).map([&](const api::ThreatQuery &query) {
+		return api::threat_query(store_, call).transform([&](const api::ThreatQuery &query) {
 			return matching_threats(lists(Part::threats), query);
 		});
 	case Kind::group_hits:

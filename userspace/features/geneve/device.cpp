@@ -49,7 +49,7 @@ void put_bytes(Request &request, std::uint16_t type, std::string bytes)
 
 Result<> change(const Request &request, const char *action, const std::string &object)
 {
-	return netlink::change(request, {}, action, object).map([](bool) {});
+	return netlink::change(request, {}, action, object).transform([](bool) {});
 }
 
 struct Link {
@@ -125,7 +125,7 @@ Result<> add_route(std::uint32_t ifindex, const Network &network)
 		return fail(ErrorKind::conflict,
 			    text("the host has another route to the client network ", format_network(network),
 				 ": remove it, so that replies take the tunnel"));
-	return added.map([](bool) {});
+	return added.transform([](bool) {});
 }
 
 } // namespace

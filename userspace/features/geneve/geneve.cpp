@@ -28,7 +28,7 @@ Result<std::uint32_t> read_underlay_mtu(const std::string &interface)
 {
 	return dataplane::read_setting(interface, dataplane::setting_mtu)
 		.and_then([](const std::string &mtu) { return parse_number(mtu, UINT32_MAX); })
-		.map([](std::uint64_t mtu) { return static_cast<std::uint32_t>(mtu); });
+		.transform([](std::uint64_t mtu) { return static_cast<std::uint32_t>(mtu); });
 }
 
 Result<std::uint32_t> ensure_tunnel_device(const GeneveConfig &config)
@@ -61,8 +61,8 @@ Result<> add_own_addresses(nw_geneve_settings &settings)
 				all.push_back({entry.attributes<ifaddrmsg>().u32(IFA_LOCAL), ifindex});
 		});
 	if (!listed || *listed != 0)
-		return tl::unexpected(listed ? system_error("list", "the addresses", *listed)
-					     : listed.error());
+		return std::unexpected(listed ? system_error("list", "the addresses", *listed)
+					      : listed.error());
 	const auto others = std::ranges::stable_partition(
 		all, [&](const nw_geneve_own &own) { return own.ifindex == settings.underlay_ifindex; });
 	if (others.begin() == all.begin())
@@ -86,7 +86,7 @@ Result<nw_geneve_settings> read_tunnel_settings(const GeneveConfig &config, std:
 		return fail(ErrorKind::not_found, text("interface ", config.interface, " does not exist"));
 	settings.source_count = copy_networks(config.sources, settings.source);
 	settings.client_count = copy_networks(config.clients, settings.client);
-	return add_own_addresses(settings).map([&] { return settings; });
+	return add_own_addresses(settings).transform([&] { return settings; });
 }
 
 Result<> check_underlay(const std::string &interface)
@@ -108,7 +108,7 @@ Result<> loosen_reverse_path_filter(Files &files, const Config &config)
 	if (!std::max(files.read(own).value_or(""), files.read(path_of("all")).value_or("")).starts_with('1'))
 		return {};
 	log::info("setting " + own + " to 2, because the client networks are routed through the tunnel");
-	return HostBefore(files, config.paths.state, true).change(own, "2").map([](bool) {});
+	return HostBefore(files, config.paths.state, true).change(own, "2").transform([](bool) {});
 }
 
 } // namespace
@@ -197,7 +197,7 @@ void Geneve::add_metrics(MetricsPage &page) const
 Result<> prepare_geneve(const Config &config)
 {
 	const auto &tunnel = config.of<GeneveConfig>();
-	return tunnel.is_on() ? ensure_tunnel_device(tunnel).map([](std::uint32_t) {})
+	return tunnel.is_on() ? ensure_tunnel_device(tunnel).transform([](std::uint32_t) {})
 			      : uninstall_geneve(config);
 }
 

@@ -86,7 +86,7 @@ TEST_CASE("networks that overlap, open too much or cannot be translated are refu
 	};
 	for (const auto &[keys, reason] : cases) {
 		const std::string refusal = refusal_of(yaml_with(keys));
-		CHECK_MESSAGE(refusal.find(reason) != std::string::npos, refusal);
+		CHECK_MESSAGE(refusal.contains(reason), refusal);
 	}
 }
 
@@ -96,7 +96,7 @@ TEST_CASE("every form without NAT is refused")
 	     {text(usual_ports, ", snat: none"), text(usual_ports, ", nat: {exempt: [192.168.0.0/16]}"),
 	      text("ports: [{interface: a, side: outside}, {interface: b, side: outside, snat: none}]")}) {
 		const std::string refusal = refusal_of(yaml_with(usual_keys, dataplane));
-		CHECK_MESSAGE(refusal.find("works only with NAT") != std::string::npos, refusal);
+		CHECK_MESSAGE(refusal.contains("works only with NAT"), refusal);
 	}
 }
 

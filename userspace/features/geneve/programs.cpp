@@ -62,7 +62,7 @@ Result<> detach_except(std::uint32_t kept_ifindex)
 	const std::unique_ptr<struct if_nameindex, void (*)(struct if_nameindex *)> all(if_nameindex(),
 											if_freenameindex);
 	if (!all)
-		return tl::unexpected(system_error("list", "the network interfaces", errno));
+		return std::unexpected(system_error("list", "the network interfaces", errno));
 	for (const struct if_nameindex *each = all.get(); each->if_index != 0; each++) {
 		const bpf_tc_hook hook = hook_of(each->if_index, BPF_TC_INGRESS);
 		if (each->if_index == kept_ifindex || attached_id(hook) == 0)
@@ -115,7 +115,7 @@ Result<> Programs::load(const nw_geneve_settings &settings)
 		return bpf_failure("load the programs of the tunnel", error);
 	in_ = duplicate(object->progs.nw_geneve_in);
 	out_ = duplicate(object->progs.nw_geneve_out);
-	return detach_except(settings.underlay_ifindex).map([&] { loaded_ = settings; });
+	return detach_except(settings.underlay_ifindex).transform([&] { loaded_ = settings; });
 }
 
 // The egress filter comes first, so that each packet that is received can be answered.
@@ -156,7 +156,7 @@ bool has_pins(const std::string &bpffs)
 // Only a BPF object is unlinked, so a wrong paths.bpffs deletes no ordinary file.
 Result<> remove_programs(const std::string &bpffs)
 {
-	return detach_except(0).map([&] {
+	return detach_except(0).transform([&] {
 		for (const char *pin : pins)
 			if (const std::string path = bpffs + pin; Fd(bpf_obj_get(path.c_str())))
 				unlink(path.c_str());

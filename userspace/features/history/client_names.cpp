@@ -38,8 +38,7 @@ std::vector<Address> clients_labelled(const state::Store &store, const std::stri
 std::vector<Address> clients_with_word(const state::Store &store, const std::string &word)
 {
 	const std::string wanted = history::folded(word);
-	return clients_where(store,
-			     [&](const std::string &each) { return each.find(wanted) != std::string::npos; });
+	return clients_where(store, [&](const std::string &each) { return each.contains(wanted); });
 }
 
 Result<Address> client_named(const state::Store &store, const std::string &name)
@@ -77,7 +76,7 @@ Result<> set_label(state::Session &session, const Address &client, std::string_v
 		return fail(ErrorKind::resource_exhausted,
 			    text("label: ", label_limit_count, " clients have one: remove some"));
 	return session.write({label.empty() ? state::erase(key) : state::put(key, std::string(label))})
-		.map([](state::Index) {});
+		.transform([](state::Index) {});
 }
 
 std::string reverse_name_of(const Config &config, const Address &client)

@@ -92,7 +92,7 @@ ClientAnswer list_talkers(ClientQuery &query)
 ClientAnswer describe_client(ClientQuery &query)
 {
 	return client_named(query.services.store, query.call.parameters.at(0))
-		.map([&](const Address &client) {
+		.transform([&](const Address &client) {
 			const std::string address = format_address(client);
 			const auto active = query.sources.dns.active_rules();
 			json::object body{
@@ -128,7 +128,7 @@ ClientAnswer summarise_client(ClientQuery &query)
 			   text("view=summary&cursor=&client=", format_address(client), "&since=", since_s,
 				"&until=", until_s),
 			   [&](const json::value &item) { summary.add(item); })
-		.map([&](const json::object &coverage) {
+		.transform([&](const json::object &coverage) {
 			json::object body = summary.finish();
 			body.insert(coverage.begin(), coverage.end());
 			return body;

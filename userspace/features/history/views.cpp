@@ -127,11 +127,11 @@ Result<json::array> HistoryViews::read_view(history::Database &database, QueryRe
 		return history::digest(database, filter, query.text("resume"), context_.clock);
 	if (view == "clients")
 		return database.clients(history::Database::Order::last_seen, client_limit_count)
-			.map(client_items);
+			.transform(client_items);
 	if (view != "summary")
 		return history::search(database, filter, read_page_size(query), context_.clock);
 	history::Summary summary(filter.since_ms, filter.before.time_ms);
-	return summary.add(database, filter, context_.clock).map([&] {
+	return summary.add(database, filter, context_.clock).transform([&] {
 		items.emplace_back(summary.finish());
 		return items;
 	});
@@ -149,16 +149,18 @@ Result<json::array> HistoryViews::own_items(const api::Call &call)
 	if (query.text("view") != "clients" && query.text("cursor").empty())
 		refresh(read_network(query, "client"));
 	const auto read = store->read([&](history::Database &database) {
-		return read_view(database, query).map([&](json::array &&found) { items = std::move(found); });
+		return read_view(database, query).transform([&](json::array &&found) {
+			items = std::move(found);
+		});
 	});
 	for (const std::string node = own_node_name(context_.config); json::value & item : items)
 		item.as_object()["node"] = node;
-	return read.map([&] { return std::move(items); });
+	return read.transform([&] { return std::move(items); });
 }
 
 Result<std::string> HistoryViews::own_json(const api::Call &call)
 {
-	return own_items(call).map([](const json::array &items) { return json::serialize(items); });
+	return own_items(call).transform([](const json::array &items) { return json::serialize(items); });
 }
 
 Result<json::object> HistoryViews::visit_all(api::Services &services, const api::Call &call,
@@ -176,7 +178,7 @@ Result<json::object> HistoryViews::visit_all(api::Services &services, const api:
 	if (own || !coverage)
 		return coverage;
 	if (--(*coverage)["nodes_responded"].as_int64() == 0)
-		return tl::unexpected(own.error());
+		return std::unexpected(own.error());
 	(*coverage)["partial"] = true;
 	(*coverage)["node_errors"].as_array().push_back(
 		{{"node_id", own_node_name(context_.config)}, {"error", own.error().what}});

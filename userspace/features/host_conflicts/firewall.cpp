@@ -56,7 +56,7 @@ bool may_accept(const Words &rule, const InputTraffic &traffic)
 	const auto port = selects(rule, "dport", covers_port);
 	const bool has_other_protocol =
 		!has(rule, traffic.protocol) && std::ranges::any_of(rule, [](const std::string &word) {
-			return word == "tcp" || word == "udp" || word.find("icmp") != std::string::npos;
+			return word == "tcp" || word == "udp" || word.contains("icmp");
 		});
 	const bool is_trusted_zone = interface && has(rule, "filter_IN_trusted"); // of firewalld
 	const bool is_forwarding = has(rule, "oif") || has(rule, "oifname");

@@ -32,7 +32,7 @@ Result<> RoutingGuard::start(Phase phase)
 				return route_watch_.start(thread_.loop, all, survey_pause,
 							  [this] { survey(); });
 			})
-			.map([this] { thread_.start(survey_period, [this] { survey(); }); });
+			.transform([this] { thread_.start(survey_period, [this] { survey(); }); });
 	});
 }
 

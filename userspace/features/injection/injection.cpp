@@ -58,7 +58,7 @@ void InjectedSecrets::stop()
 void InjectedSecrets::follow_store()
 {
 	set_fault(injection::read_secrets(cluster_.store(), cluster_.sealing())
-			  .map([this](const v1::InjectedSecrets &secrets) {
+			  .transform([this](const v1::InjectedSecrets &secrets) {
 				  publish(secrets);
 				  if (Publisher *publisher = publisher_)
 					  publisher->offer_secrets(secrets);
@@ -70,7 +70,7 @@ void InjectedSecrets::load_cache()
 	const auto saved = injection::load_secrets(context_.files, secrets_cache_of(context_.config),
 						   cluster_.sealing());
 	publish(saved.value_or(v1::InjectedSecrets()));
-	set_fault(saved.map([](const v1::InjectedSecrets &) {}));
+	set_fault(saved.transform([](const v1::InjectedSecrets &) {}));
 }
 
 void InjectedSecrets::follow_parent()

@@ -56,7 +56,7 @@ Result<> save_secrets(Files &files, const std::string &path, const crypto::Seali
 				  [&] { return files.sync_directory(directory_of(path)); })
 			: write_whole(files, path,
 				      text(cache_head, crypto::seal(sealing, secrets.SerializeAsString())));
-	return saved.map_error([](const Error &error) {
+	return saved.transform_error([](const Error &error) {
 		return Error{error.kind, "the cache has outdated secrets: " + error.what};
 	});
 }

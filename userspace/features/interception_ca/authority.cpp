@@ -15,7 +15,7 @@ using Certificates = std::vector<crypto::CaCertificate>;
 
 constexpr int security_min_bits = 112; // RSA 2048
 
-tl::unexpected<Error> unfit(const crypto::CaCertificate &certificate, std::string_view why)
+std::unexpected<Error> unfit(const crypto::CaCertificate &certificate, std::string_view why)
 {
 	return fail(ErrorKind::invalid_argument, text("certificate '", certificate.subject, "' ", why));
 }
@@ -144,7 +144,7 @@ std::vector<std::string> Authority::warnings(std::int64_t now_s) const
 	if (const auto fit = check_usable().and_then([&] { return check_allows_intermediates(); }); !fit)
 		all.push_back(fit.error().what);
 	const auto warn = [&](const crypto::CaCertificate &certificate, std::string_view why) {
-		all.push_back(unfit(certificate, why).value().what);
+		all.push_back(unfit(certificate, why).error().what);
 	};
 	for (const crypto::CaCertificate &each : chain) {
 		if (!each.has_strict_extensions)

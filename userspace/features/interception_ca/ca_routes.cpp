@@ -108,10 +108,10 @@ Response CaHandlers::download(bool is_bundle) const
 			const auto ca = stored->open(services_.sealing);
 			if (!ca)
 				return api::error_response(500, "the CA is unusable: " + ca.error().what);
-			if (pem.find(ca->chain.back().pem) == std::string::npos)
+			if (!pem.contains(ca->chain.back().pem))
 				pem += ca->chain.back().pem;
 		}
-	} else if (pem = slots->active->certificates_pem; pem.find("PRIVATE KEY") != std::string::npos) {
+	} else if (pem = slots->active->certificates_pem; pem.contains("PRIVATE KEY")) {
 		// Earlier releases accepted a certificate file that also held the key.
 		const auto certificates = crypto::read_certificates(std::exchange(pem, ""));
 		for (const auto &each : certificates.value_or(std::vector<crypto::CaCertificate>()))

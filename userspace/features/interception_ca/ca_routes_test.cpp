@@ -117,7 +117,7 @@ TEST_CASE("a key is taken as PKCS#8, SEC1, PKCS#1 or DER and stored as sealed PK
 	REQUIRE(bench.upload(sample::ec_ca_pem, sample::ec_key_sec1_pem).status == 200);
 	const std::string der = bench.stored_key();
 	CHECK(crypto::to_base64(der) == sample::ec_key_der_base64);
-	CHECK(bench.store().get(key_record).value()->value.find(der) == std::string::npos);
+	CHECK(!bench.store().get(key_record).value()->value.contains(der));
 
 	REQUIRE(bench.send(Method::put, path,
 			   body({{"ca_cert_pem", sample::ec_ca_pem},
@@ -222,17 +222,16 @@ TEST_CASE_FIXTURE(InterceptCa, "a CA may be staged before it is valid, but signs
 {
 	const std::int64_t now_s = now_ms / 1000;
 	const auto later = crypto::create_ca("Later", {now_s + 3600, now_s + 7200}).value();
-	CHECK(upload(later.certificate_pem, later.key_pem).error().find("is not valid before") !=
-	      std::string::npos);
+	CHECK(upload(later.certificate_pem, later.key_pem).error().contains("is not valid before"));
 	REQUIRE(post("/generate").status == 200);
 	CHECK(stage(later).status == 200);
 	CHECK(post("/activate").status == 409);
 	now_ms += 7'201'000;
-	CHECK(post("/activate").error().find("expired at") != std::string::npos);
+	CHECK(post("/activate").error().contains("expired at"));
 	CHECK(stage(later).status == 400);
 	now_ms -= 1000;
 	CHECK(post("/activate").status == 200);
-	CHECK(json::serialize(get(path).tree().at("warnings")).find("rotate it") != std::string::npos);
+	CHECK(json::serialize(get(path).tree().at("warnings")).contains("rotate it"));
 }
 
 TEST_CASE_FIXTURE(InterceptCa, "the cluster CA is refused, also with other dates")
@@ -240,8 +239,7 @@ TEST_CASE_FIXTURE(InterceptCa, "the cluster CA is refused, also with other dates
 	const auto cluster = crypto::create_ca("Cluster", crypto::for_ever).value();
 	put_record("ca/cert", text(sample::rsa_ca_pem, cluster.certificate_pem));
 	const auto redated = crypto::redate_ca(cluster, {0, 4'000'000'000}).value();
-	CHECK(upload(redated.certificate_pem, redated.key_pem).error().find("cluster CA") !=
-	      std::string::npos);
+	CHECK(upload(redated.certificate_pem, redated.key_pem).error().contains("cluster CA"));
 	REQUIRE(upload(sample::ec_ca_pem, sample::ec_key_pkcs8_pem).status == 200);
 	CHECK(stage(cluster).status == 400);
 }
@@ -250,7 +248,7 @@ TEST_CASE_FIXTURE(InterceptCa, "a key in the certificate field is neither stored
 {
 	const std::string both = text(sample::ec_key_pkcs8_pem, sample::ec_ca_pem);
 	CHECK(upload(both, both).error().starts_with("ca_cert_pem contains a private key"));
-	CHECK(everything_stored().find("PRIVATE KEY") == std::string::npos);
+	CHECK(!everything_stored().contains("PRIVATE KEY"));
 	REQUIRE(upload(sample::ec_ca_pem, both).status == 200);
 	put_record("settings/tls_intercept/ca_cert_pem", both); // as an earlier release stored it
 	CHECK(get(text(path, "/cert")).body == sample::ec_ca_pem);

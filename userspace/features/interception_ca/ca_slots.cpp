@@ -73,7 +73,7 @@ bool has_key_of(const crypto::CaCertificate &certificate, std::string_view certi
 
 Result<StoredCa> StoredCa::seal(const crypto::Issued &ca, const crypto::SealingKey &sealing)
 {
-	return crypto::key_der_of_pem(ca.key_pem).map([&](const std::string &der) {
+	return crypto::key_der_of_pem(ca.key_pem).transform([&](const std::string &der) {
 		return StoredCa{ca.certificate_pem, crypto::seal(sealing, der)};
 	});
 }

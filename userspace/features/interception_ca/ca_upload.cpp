@@ -22,15 +22,14 @@ Result<std::string> uploaded_key(const std::optional<std::string> &pem,
 		if (!der)
 			return fail(ErrorKind::invalid_argument,
 				    text("invalid ca_key_der_b64: ", der.error().what));
-		return crypto::key_pem_of_der(*der).map_error(as_bad_pair);
+		return crypto::key_pem_of_der(*der).transform_error(as_bad_pair);
 	}
 	if (!pem)
 		return fail(ErrorKind::invalid_argument, "ca_key_pem or ca_key_der_b64 is required");
-	if (pem->find(private_key_mark) == std::string::npos)
+	if (!pem->contains(private_key_mark))
 		return fail(ErrorKind::invalid_argument, "ca_key_pem does not contain a private key");
-	if (pem->find("ENCRYPTED PRIVATE KEY") != std::string::npos ||
-	    pem->find("Proc-Type: 4,ENCRYPTED") != std::string::npos)
-		return tl::unexpected(as_bad_pair(
+	if (pem->contains("ENCRYPTED PRIVATE KEY") || pem->contains("Proc-Type: 4,ENCRYPTED"))
+		return std::unexpected(as_bad_pair(
 			{ErrorKind::invalid_argument,
 			 "the private key is encrypted: decrypt it with `openssl pkey -in KEY`"}));
 	const std::size_t begin = pem->rfind("-----BEGIN", pem->find(private_key_mark));
@@ -56,16 +55,16 @@ Result<Upload> read_upload(std::string_view body)
 	const std::string certificates_pem(trimmed(sent));
 	if (certificates_pem.empty())
 		return fail(ErrorKind::invalid_argument, "ca_cert_pem is required");
-	if (certificates_pem.find(private_key_mark) != std::string::npos)
+	if (certificates_pem.contains(private_key_mark))
 		return fail(ErrorKind::invalid_argument,
 			    "ca_cert_pem contains a private key, and every user can "
 			    "download it: send the key only in ca_key_pem");
 	const auto key_pem = NW_TRY(uploaded_key(pem, der_base64));
 	return Authority::read(certificates_pem, key_pem)
 		.and_then([&](const Authority &ca) {
-			return ca.check_usable().map([&] { return Upload{certificates_pem, ca}; });
+			return ca.check_usable().transform([&] { return Upload{certificates_pem, ca}; });
 		})
-		.map_error(as_bad_pair);
+		.transform_error(as_bad_pair);
 }
 
 } // namespace neuwerk::interception

@@ -164,7 +164,7 @@ void InterceptionCa::Worker::read_store()
 	}
 	ca_ = stored_->open(cluster_.sealing()).and_then([&](const Authority &ca) {
 		return interception::check_not_cluster_ca(ca, cluster_.store(), role().stream_ca_pem())
-			.map([&] { return ca; });
+			.transform([&] { return ca; });
 	});
 }
 

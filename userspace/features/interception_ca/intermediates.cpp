@@ -41,7 +41,7 @@ Result<std::string> sign_request(const Authority &ca, const v1::IntermediateRequ
 		.and_then([&] { return ca.check_allows_intermediates(); })
 		.and_then([&] { return crypto::read_request(request.request()); })
 		.and_then(sign)
-		.map([&](const std::string &pem) { return pem + pem_of_chain(ca); });
+		.transform([&](const std::string &pem) { return pem + pem_of_chain(ca); });
 }
 
 IntermediateRenewer::IntermediateRenewer(Files &files, const Clock &clock, std::string path)

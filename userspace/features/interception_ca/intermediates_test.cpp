@@ -58,7 +58,7 @@ struct DataPlane {
 	}
 	[[nodiscard]] bool warns_of(std::string_view words) const
 	{
-		return renewer->warning(now_s).find(words) != std::string::npos;
+		return renewer->warning(now_s).contains(words);
 	}
 
 	TemporaryDirectory directory;

@@ -48,7 +48,7 @@ TEST_CASE("a new integration is returned, listed and found, without its token")
 	CHECK(view.at("token_configured") == true);
 	CHECK(bench.get(prod).body == created.body);
 	CHECK(bench.get(all).body == "[" + created.body + "]");
-	CHECK(created.body.find("secret-token") == std::string::npos);
+	CHECK(!created.body.contains("secret-token"));
 }
 
 TEST_CASE("before the first integration the list is an empty array")
@@ -62,7 +62,7 @@ TEST_CASE("the token is sealed in the store with the key of the appliance")
 	Integrations bench;
 	REQUIRE(bench.send(Method::post, all, body({{"service_account_token", " secret-token\n"}})).status ==
 		200);
-	CHECK(bench.everything_stored().find("secret-token") == std::string::npos);
+	CHECK(!bench.everything_stored().contains("secret-token"));
 	const auto found = find_integration(bench.store(), "prod-k8s");
 	REQUIRE(found);
 	CHECK(crypto::unseal(bench.sealing, found->integration.token_envelope) == "secret-token");

@@ -97,7 +97,7 @@ Result<Integration> create(Services &services, const Call &call, state::Session 
 	if (!written && written.error().kind == ErrorKind::conflict)
 		return fail(ErrorKind::conflict, "integration already exists");
 	if (!written)
-		return tl::unexpected(written.error());
+		return std::unexpected(written.error());
 	return integration;
 }
 

@@ -121,12 +121,12 @@ Result<std::string> Watcher::get(const Credentials &credentials, const std::stri
 		 .is_cancelled = is_cancelled});
 	if (!response)
 		return is_cancelled() ? fail(ErrorKind::conflict, "cancelled")
-				      : tl::unexpected(response.error());
+				      : std::unexpected(response.error());
 	retry_after_ = std::chrono::steady_clock::now() +
 		       std::chrono::seconds(
 			       std::clamp<std::int64_t>(response->retry_after_s, 0, longest_retry_after_s));
 	if (response->status != 200)
-		return tl::unexpected(error_of(*response));
+		return std::unexpected(error_of(*response));
 	return std::move(response->body);
 }
 
@@ -146,7 +146,7 @@ Result<> Watcher::watch(const Credentials &credentials, ObjectTable &table, cons
 				    "&resourceVersion=", percent_encoded(table.resource_version())),
 			       on_data, stop);
 	return applied.and_then(
-		[&] { return ended.map([&](const std::string &) { publish(table, true); }); });
+		[&] { return ended.transform([&](const std::string &) { publish(table, true); }); });
 }
 
 // Returns when it is time for the next list. The old members stay until that list is complete.
@@ -168,7 +168,7 @@ Result<> Watcher::follow(const std::stop_token &stop, Duration &retry)
 				.and_then([&](const std::string &page) { return table.add_page(page); });
 		if (!read || count == page_limit_count)
 			return read ? fail(ErrorKind::unavailable, "the list does not end")
-				    : tl::unexpected(read.error());
+				    : std::unexpected(read.error());
 		next_page = *read;
 	}
 	publish(table, !has_watch_failed);

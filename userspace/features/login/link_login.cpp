@@ -37,7 +37,7 @@ std::int64_t host_time_s()
 // A browser cannot open the wildcard address. The first name in the certificate replaces it.
 Result<std::string> console_url(const Config &config)
 {
-	return find_listeners(config).map([&](const Listeners &listeners) {
+	return find_listeners(config).transform([&](const Listeners &listeners) {
 		if (!config.http.external_url.empty() || !listeners.advertise.address.is_unspecified())
 			return listeners.external_url;
 		const auto &names =
@@ -96,7 +96,7 @@ Result<LinkLogin::Issued> LinkLogin::issue(const LoginLink &link)
 	if (link.is_for_first_login && !banner_link_.secret.empty() && age_s >= 0 &&
 	    age_s < link_lifetime_s / 2)
 		return banner_link_;
-	auto issued = links_.create(link, now_s).map([&](const std::string &secret) {
+	auto issued = links_.create(link, now_s).transform([&](const std::string &secret) {
 		return Issued{secret, now_s};
 	});
 	if (issued && link.is_for_first_login)
@@ -198,7 +198,7 @@ Result<std::string> create_setup_link(Files &files, const Config &config)
 	const auto base_url = NW_TRY(console_url(config));
 	return LinkStore(files, config.paths.run)
 		.create({}, host_time_s())
-		.map([&](const std::string &secret) { return link_url(base_url, secret); });
+		.transform([&](const std::string &secret) { return link_url(base_url, secret); });
 }
 
 } // namespace neuwerk::daemon

@@ -16,7 +16,7 @@ namespace {
 constexpr std::size_t link_secret_bytes = 16;   // Hexadecimal digits are easy to type from a VM's screen.
 constexpr std::int64_t clock_step_limit_s = 60; // A clock that steps back further ends all links.
 
-tl::unexpected<Error> no_link()
+std::unexpected<Error> no_link()
 {
 	return fail(ErrorKind::not_found, "no such login link");
 }

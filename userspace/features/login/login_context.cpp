@@ -16,7 +16,7 @@ Result<api::Response> LoginContext::begin_session(api::Services &services, ident
 	user.roles.emplace_back(session_role);
 	const auto token = NW_TRY(services.identity.mint(user));
 	const auto subject = NW_TRY(services.identity.check_token(token));
-	return sessions_.log_in(token).map([&](const std::string &cookie) {
+	return sessions_.log_in(token).transform([&](const std::string &cookie) {
 		return api::Response{.body = auth_user(subject), .headers = {{"set-cookie", cookie}}};
 	});
 }

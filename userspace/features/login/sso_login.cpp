@@ -46,7 +46,7 @@ std::string hint_cookie(const api::SsoProvider &provider, std::string_view id_to
 
 bool is_from_browser(const api::Request &request)
 {
-	return request.header("accept").value_or("").find("text/html") != std::string_view::npos;
+	return request.header("accept").value_or("").contains("text/html");
 }
 
 // The body is JSON. A browser is also redirected to the login page, which shows the fragment.
@@ -156,7 +156,7 @@ SsoLogin::Reply SsoLogin::start(Exchange &exchange)
 	    exchange.base_url != text("https://", browser_host(call.request)))
 		return redirect_to(sso::with_query(step_url(exchange.base_url, exchange.provider, "start"),
 						   {{"next", next}, {"redirected", "true"}}));
-	return endpoints_of(exchange.provider).map([&](const api::SsoEndpoints &endpoints) {
+	return endpoints_of(exchange.provider).transform([&](const api::SsoEndpoints &endpoints) {
 		return redirect_to(sso::authorization_url(
 			{exchange.provider, endpoints,
 			 step_url(exchange.base_url, exchange.provider, "callback"),
@@ -204,7 +204,7 @@ SsoLogin::Reply SsoLogin::callback(Exchange &exchange)
 	if (!call.query_value("state"))
 		return refuse(400, "missing_state", "missing state");
 	if (!login)
-		return tl::unexpected(login.error());
+		return std::unexpected(login.error());
 	const auto user = NW_TRY(authenticate(exchange, *login));
 	const std::string sub = text("sso:", provider.id, ':', user.subject);
 	std::vector<std::string> roles{user.role};

@@ -48,7 +48,7 @@ KeyValue one_of(Choices choices, Value &out)
 	std::vector<std::string> names(choices.begin(), choices.end());
 	std::erase(names, "");
 	const auto read = [choices, &out](const std::string &written) {
-		return index_among(choices, written).map([&](std::size_t index) {
+		return index_among(choices, written).transform([&](std::size_t index) {
 			out = static_cast<Value>(index);
 		});
 	};
@@ -74,7 +74,7 @@ void read_topics(ConfigReader &section, OutputSettings &out)
 			choices.at(bit) = {};
 	logs::Topics topics = 0;
 	const auto add = [&](const std::string &written) {
-		return index_among(choices, written).map([&](std::size_t bit) { topics |= 1U << bit; });
+		return index_among(choices, written).transform([&](std::size_t bit) { topics |= 1U << bit; });
 	};
 	if (section.scalars("records", choices.size(), add))
 		out.topics = topics;
@@ -90,7 +90,7 @@ void read_collector(ConfigReader &section, OutputSettings &out)
 					   : out.transport == Transport::tls ? syslog_tls_port
 									     : syslog_port;
 	const bool is_written = section.scalar("address", [&](const std::string &written) -> Result<> {
-		const bool lacks_port = parse_address(written) || written.find(':') == std::string::npos;
+		const bool lacks_port = parse_address(written) || !written.contains(':');
 		const auto endpoint =
 			parse_node_endpoint(lacks_port ? with_port(written, default_port) : written);
 		if (!endpoint || endpoint->port == 0)

@@ -66,6 +66,6 @@ TEST_CASE("a wrong output is refused with its key and the reason")
 	      {"{type: file}, {type: file, name: b}", "has the same path"}}) {
 		const auto config = with_outputs(output);
 		const std::string said = config ? "accepted" : config.error().what;
-		CHECK_MESSAGE(said.find(error) != std::string::npos, said);
+		CHECK_MESSAGE(said.contains(error), said);
 	}
 }

@@ -106,7 +106,7 @@ Result<bool> FlowRelay::send_next()
 	std::unique_lock lock(mutex_);
 	if (!next) {
 		status_.sharing.set_has_peer_flows(false);
-		return tl::unexpected(next.error());
+		return std::unexpected(next.error());
 	}
 	if (next->status().refused_flows() > status_.sharing.refused_flows())
 		refusal_shown_until_ = context_.clock.now() + refusal_warning_time;
@@ -114,7 +114,7 @@ Result<bool> FlowRelay::send_next()
 	lock.unlock();
 	if (next->batch().empty())
 		return false;
-	return deliver(*next).map([&](const v1::BatchReceipt &receipt) {
+	return deliver(*next).transform([&](const v1::BatchReceipt &receipt) {
 		*request_.mutable_receipt() = receipt;
 		return next->has_more() && receipt.outcome() == v1::BatchReceipt::APPLIED;
 	});
@@ -229,7 +229,7 @@ Result<std::string> FlowRelay::receive(const Link &link, fabric::NodeId from, co
 	v1::EncodedBatch batch;
 	batch.set_batch(std::move(*message.mutable_batch()));
 	return call_poller(poller_, &v1::FlowSharing::Stub::ApplyBatch, batch)
-		.map(&v1::BatchReceipt::SerializeAsString);
+		.transform(&v1::BatchReceipt::SerializeAsString);
 }
 
 } // namespace neuwerk::daemon

@@ -234,7 +234,7 @@ Result<> check_pair(const Config &config)
 	if (config.of<PairConfig>().node == 0 || !ports)
 		return {};
 	NW_TRY(takeover::check_command(config.of<TakeoverConfig>()));
-	return check_pair_addresses(config, *ports).map_error([](const Error &error) {
+	return check_pair_addresses(config, *ports).transform_error([](const Error &error) {
 		return Error{error.kind, "pair: " + error.what};
 	});
 }

@@ -102,7 +102,7 @@ Result<std::vector<PlannedFile>> plan_end(Files &files, const std::string &confi
 		.and_then([&](const std::string &yaml) {
 			return single_gateway_config(yaml, config, options.is_leaving, sections);
 		})
-		.map([&](const std::string &yaml) {
+		.transform([&](const std::string &yaml) {
 			plan.push_back({config_path, yaml});
 			return plan;
 		});
@@ -120,7 +120,7 @@ Result<std::string> end_pair(Files &files, const std::string &config_path, const
 	});
 	if (!plan)
 		return fail(plan.error().kind, "nothing was changed: " + plan.error().what);
-	return write_files(files, *plan).map([&](const std::string &report) {
+	return write_files(files, *plan).transform([&](const std::string &report) {
 		for (const std::string &path : {maintenance_path(*config), common_policy_path(*config)})
 			(void)files.remove(path);
 		return text(report, "This node keeps its policy and accounts.\n",

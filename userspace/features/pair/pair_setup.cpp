@@ -83,7 +83,7 @@ Result<std::string> key_of_pair(Files &files, const std::string &path, const Pai
 		return refuse(text("node 2 needs the key of node 1: copy ", path,
 				   " from there, and pass the copy with --key-file"));
 	}
-	return saved.and_then(fabric::parse_shared_key).map_error([&](const Error &error) {
+	return saved.and_then(fabric::parse_shared_key).transform_error([&](const Error &error) {
 		return Error{error.kind, text("key file ", source, ": ", error.what)};
 	});
 }
@@ -106,7 +106,7 @@ Result<std::vector<PlannedFile>> plan_pair_files(Files &files, const Config &con
 	if (pair.fabric != PairConfig::default_fabric)
 		return plan;
 	const std::string key_path = text(config.gossip.secrets_directory, '/', pair.fabric);
-	return key_of_pair(files, key_path, options, pair).map([&](const std::string &key) {
+	return key_of_pair(files, key_path, options, pair).transform([&](const std::string &key) {
 		plan.push_back({key_path, crypto::to_base64(key) + '\n', 0600});
 		return plan;
 	});
@@ -147,7 +147,7 @@ Result<std::string> set_up_pair(Files &files, const std::string &config_path, co
 	const auto present = read_config(files, config_path, {}, sections);
 	const PairSetup section = section_options(options, present);
 	const bool edits = !pair_keys(section).empty();
-	const auto yaml = read_saved_text(files, config_path).map([&](const std::string &old) {
+	const auto yaml = read_saved_text(files, config_path).transform([&](const std::string &old) {
 		return edits ? with_pair_section(old, section) : old;
 	});
 	const auto config = yaml.and_then(
@@ -162,7 +162,7 @@ Result<std::string> set_up_pair(Files &files, const std::string &config_path, co
 	if (edits)
 		plan->push_back({config_path, *yaml});
 	const auto warnings = survey_pair_addresses(*config, facts_of(config->dataplane).value_or(Facts()));
-	return write_files(files, *plan).map([&](std::string report) {
+	return write_files(files, *plan).transform([&](std::string report) {
 		for (const std::string &warning : warnings)
 			report += text("warning: ", warning, '\n');
 		if (!edits)

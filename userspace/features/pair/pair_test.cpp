@@ -94,7 +94,7 @@ TEST_CASE("the setup names a typing error")
 	const auto says = [](auto PairSetup::*option, const char *value, const char *error) {
 		PairSetup options = first;
 		options.*option = {value};
-		CHECK_MESSAGE(generate(options).find(error) != std::string::npos, generate(options));
+		CHECK_MESSAGE(generate(options).contains(error), generate(options));
 	};
 	says(&PairSetup::node, "", "node is missing");
 	says(&PairSetup::peer, "10.0.0.251", "the peer is the other node");
@@ -125,8 +125,8 @@ TEST_CASE("each uplink gets its own floating address, and VRRP runs on no other 
 	const std::string file = generate(options, yaml, ports);
 	for (const char *line : {"10.0.1.1/32 dev guest", "192.0.2.100/32 dev lte",
 				 "203.0.113.100/32 dev eth0", "interface lte"})
-		CHECK_MESSAGE(file.find(line) != std::string::npos, file);
-	CHECK(file.find("interface guest") == std::string::npos);
+		CHECK_MESSAGE(file.contains(line), file);
+	CHECK(!file.contains("interface guest"));
 	options.outside_addresses = {"192.0.2.101"};
 	CHECK(generate(options, yaml, ports).ends_with("set `snat: 192.0.2.101` on the port lte"));
 }
@@ -183,18 +183,18 @@ TEST_CASE("unicast VRRP has one instance, which reaches a peer behind a router")
 	const std::string file = generate(options, two_ports, ports);
 	for (const char *line : {"unicast_src_ip 10.0.0.251\n", "unicast_peer {\n        10.0.2.252\n",
 				 "10.0.0.1/32 dev eth1", "203.0.113.100/32 dev eth0"})
-		CHECK_MESSAGE(file.find(line) != std::string::npos, file);
-	CHECK(file.find("interface eth0") == std::string::npos);
+		CHECK_MESSAGE(file.contains(line), file);
+	CHECK(!file.contains("interface eth0"));
 	const Config config = parse_config(with_pair_section(two_ports, options), {}, sections).value();
 	CHECK(config.dataplane.host_services.size() == 3); // The uplink admits no VRRP.
-	CHECK(peer_setup_command(config, ports).find("--peer 10.0.0.251 --unicast") != std::string::npos);
+	CHECK(peer_setup_command(config, ports).contains("--peer 10.0.0.251 --unicast"));
 
 	options.peer = "10.0.0.252";
-	CHECK(generate(options, two_ports, ports).find("unicast_src_ip 10.0.0.251\n") != std::string::npos);
+	CHECK(generate(options, two_ports, ports).contains("unicast_src_ip 10.0.0.251\n"));
 	options.inside_addresses = {"10.0.9.1"};
 	CHECK(generate(options, two_ports, ports) == "10.0.9.1 is in no network of an inside port");
 	ports[0].addresses = {{*parse_address("10.0.0.251"), 32, true}};
-	CHECK(generate(options, two_ports, ports).find("10.0.9.1/32 dev eth1") != std::string::npos);
+	CHECK(generate(options, two_ports, ports).contains("10.0.9.1/32 dev eth1"));
 }
 
 TEST_CASE("a routed advertisement counts only if it comes from the unicast peer")
@@ -227,7 +227,7 @@ TEST_CASE("a route takeover that cannot work is refused with the reason")
 {
 	const auto says = [](const PairSetup &options, const std::string &more, const char *error) {
 		const std::string said = generate(options, two_ports + more);
-		CHECK_MESSAGE(said.find(error) != std::string::npos, said);
+		CHECK_MESSAGE(said.contains(error), said);
 	};
 	const auto tables = [](const char *list) {
 		return text("cloud: {aws: {route_tables: [", list, "]}}\n");

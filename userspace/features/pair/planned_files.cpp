@@ -32,7 +32,9 @@ Result<std::string> read_saved_text(Files &files, const std::string &path)
 {
 	const auto bytes = NW_TRY(files.read(path));
 	std::string converted;
-	return utf8_of(bytes, converted).map([](std::string_view content) { return std::string(content); });
+	return utf8_of(bytes, converted).transform([](std::string_view content) {
+		return std::string(content);
+	});
 }
 
 std::string replace_pair_section(std::string_view yaml, std::string section)

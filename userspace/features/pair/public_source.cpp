@@ -51,7 +51,7 @@ Result<MirroredRoutes> read_table(std::uint32_t table)
 	};
 	const auto request = netlink::Request(RTM_GETROUTE, NLM_F_DUMP, rtmsg{.rtm_family = AF_INET})
 				     .put(RTA_TABLE, table);
-	return netlink::dump_matching(request, parse, is_full).map([&](int) { return routes; });
+	return netlink::dump_matching(request, parse, is_full).transform([&](int) { return routes; });
 }
 
 MirroredRoutes mirror_of(const MirroredRoutes &main, const std::map<std::uint32_t, Address> &sources)
@@ -140,7 +140,7 @@ Result<> PublicSource::update(const std::vector<FloatingAddress> &floating, cons
 	const auto main = sources.empty() ? MirroredRoutes() : read_table(RT_TABLE_MAIN);
 	const auto present = read_table(mirror_table);
 	if (!main || !present)
-		return tl::unexpected(main ? present.error() : main.error());
+		return std::unexpected(main ? present.error() : main.error());
 	NW_TRY(replace_routes(*present, mirror_of(*main, sources)));
 	NW_TRY(change_rule(!sources.empty()));
 	may_be_installed_ = !sources.empty();

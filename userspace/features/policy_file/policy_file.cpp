@@ -35,7 +35,7 @@ Result<std::string> stored_form(const std::string &file, const PolicyConfig &con
 				  .binds_strictly = config.binds_strictly,
 				  .conversion = policy::Conversion::disable_misleading};
 	return interpret(file, policy::syntax_of(file), terms, record, nullptr)
-		.map([&](const Interpreted &read) {
+		.transform([&](const Interpreted &read) {
 			return read.is_unchanged ? record.document : read.stored;
 		});
 }
@@ -105,7 +105,7 @@ Result<> PolicyFile::load_if_edited(bool may_load)
 		return {};
 	}
 	if (!document)
-		return tl::unexpected(document.error());
+		return std::unexpected(document.error());
 	const bool is_its_source = is_source_of(*current);
 	std::string loaded_document = *document;
 	if (*document != current->document &&

@@ -75,7 +75,7 @@ Result<Poll> Follower::try_poll()
 	const auto document = download();
 	if (!document) {
 		progress_.held_count = 0;
-		return tl::unexpected(document.error());
+		return std::unexpected(document.error());
 	}
 	const auto history = NW_TRY(read_history());
 	// Another member has loaded a version meanwhile, which may be later than this download.
@@ -113,7 +113,7 @@ Result<Poll> Follower::act(const History &history, const std::optional<std::stri
 		return Poll{Outcome::unchanged, period_};
 	}
 	if (progress_.rejection)
-		return tl::unexpected(*progress_.rejection);
+		return std::unexpected(*progress_.rejection);
 	// Uploading the same content again changes Last-Modified, which only a full response shows.
 	const std::string etag = std::exchange(etag_, "");
 	if (!document)
@@ -173,7 +173,7 @@ Result<Poll> Follower::apply(const History &history, const std::string &document
 		progress_.rejection = written.error();
 	else if (const auto now = read_history(); now && now->head != history.head)
 		return Poll{Outcome::waiting, shortest_pause};
-	return tl::unexpected(written.error());
+	return std::unexpected(written.error());
 }
 
 // A rollback can restore the policy of the loaded version under a new number.

@@ -91,7 +91,7 @@ Result<SourceConfig> parse_source(const std::string &keys)
 	static constexpr std::array sections{&section};
 	return daemon::parse_config("version: 1\nbootstrap: {data_interface: eth0}\npolicy: {" + keys + "}",
 				    {}, sections)
-		.map([](const daemon::Config &config) { return config.of<SourceConfig>(); });
+		.transform([](const daemon::Config &config) { return config.of<SourceConfig>(); });
 }
 
 } // namespace
@@ -258,7 +258,7 @@ TEST_CASE("the keys refuse what cannot work, without repeating a secret")
 		const auto parsed = parse_source(keys);
 		REQUIRE_FALSE_MESSAGE(parsed, keys);
 		CHECK(parsed.error().what.starts_with("policy."));
-		CHECK(parsed.error().what.find("secret") == std::string::npos);
+		CHECK(!parsed.error().what.contains("secret"));
 	}
 }
 

@@ -22,7 +22,7 @@ Result<> check_source_files(const Config &config)
 	SystemFiles files;
 	if (source.url.empty() || config.subscription)
 		return {};
-	return read_access(files, source).map([](const policy_source::Access &) {});
+	return read_access(files, source).transform([](const policy_source::Access &) {});
 }
 
 } // namespace

@@ -99,7 +99,7 @@ Result<> SourcePollThread::write(const api::PolicyWrite &write)
 {
 	if (cluster_.cluster() && cluster_.cluster()->raft_view().leader.empty())
 		return fail(ErrorKind::unavailable, "the cluster has no leader");
-	return policy_.policies().write_policy(write).map([](const PolicyWritten &written) {
+	return policy_.policies().write_policy(write).transform([](const PolicyWritten &written) {
 		for (const std::string &warning : written.warnings)
 			log::warning("policy.url: " + warning);
 	});

@@ -21,7 +21,7 @@ constexpr std::size_t secret_limit_bytes = 16 << 10;
 Result<std::string> parse_source_url(const std::string &written)
 {
 	if (written.starts_with("s3://"))
-		return aws::parse_s3_url(written).map([&](const aws::S3Object &) { return written; });
+		return aws::parse_s3_url(written).transform([&](const aws::S3Object &) { return written; });
 	const auto url = api::parse_url(written);
 	if (!url || url->host.empty() || !api::is_safe_to_call(*url))
 		return refuse("expected https://HOST/PATH or s3://BUCKET/KEY; http:// is allowed only for a "
@@ -61,16 +61,16 @@ Result<std::string> read_authorization(Files &files, const SourceConfig &config)
 {
 	if (!config.token_file.empty())
 		return read_secret(files, "policy.url_token_file", config.token_file)
-			.map([](const std::string &token) {
+			.transform([](const std::string &token) {
 				return token.starts_with("Bearer ") ? token : "Bearer " + token;
 			});
 	if (config.credentials_file.empty())
 		return std::string();
 	auto pair = read_secret(files, "policy.url_credentials_file", config.credentials_file);
-	if (pair && pair->find(':') == std::string::npos)
+	if (pair && !pair->contains(':'))
 		return refuse(text("policy.url_credentials_file: ", config.credentials_file,
 				   " must contain USER:PASSWORD"));
-	return pair.map([](const std::string &line) { return "Basic " + crypto::to_base64(line); });
+	return pair.transform([](const std::string &line) { return "Basic " + crypto::to_base64(line); });
 }
 
 Result<std::string> read_ca(Files &files, const std::string &path)
@@ -82,7 +82,7 @@ Result<std::string> read_ca(Files &files, const std::string &path)
 		return refuse("policy.url_ca_file: " + content.error().what);
 	std::string converted;
 	std::string pem(utf8_of(*content, converted).value_or(""));
-	if (pem.find("-----BEGIN CERTIFICATE-----") == std::string::npos)
+	if (!pem.contains("-----BEGIN CERTIFICATE-----"))
 		return refuse(text("policy.url_ca_file: ", path, " contains no PEM certificate"));
 	return pem;
 }
@@ -102,7 +102,7 @@ std::string SourceConfig::shown_url() const
 Result<Access> read_access(Files &files, const SourceConfig &config)
 {
 	const auto ca_pem = NW_TRY(read_ca(files, config.ca_file));
-	return read_authorization(files, config).map([&](const std::string &authorization) {
+	return read_authorization(files, config).transform([&](const std::string &authorization) {
 		return Access{ca_pem, authorization};
 	});
 }

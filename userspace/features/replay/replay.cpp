@@ -40,7 +40,7 @@ constexpr std::string_view replay_schema = R"({"title": "PolicyReplay", "type": 
 
 Result<std::uint64_t> number_in(const api::Call &call, std::string_view key, std::uint64_t max)
 {
-	return parse_number(call.query_value(key).value_or(""), max).map_error([&](Error error) {
+	return parse_number(call.query_value(key).value_or(""), max).transform_error([&](Error error) {
 		error.what = text(key, ": ", error.what);
 		return error;
 	});
@@ -66,7 +66,7 @@ Result<std::shared_ptr<replay::Run>> Replay::begin(api::Services &services, cons
 	const Result<std::uint64_t> since = has_since ? number_in(call, "since", INT64_MAX)
 						      : now_s - default_period_days * history::day_ms / 1000;
 	if (!since)
-		return tl::unexpected(since.error());
+		return std::unexpected(since.error());
 	const auto since_s = static_cast<std::int64_t>(*since);
 	if (since_s > now_s)
 		return fail(ErrorKind::invalid_argument, "since: this time is in the future");

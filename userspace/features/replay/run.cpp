@@ -41,7 +41,7 @@ void Run::read_own(const Histories &histories, const Clock &clock)
 	std::optional<history::Digest> digest;
 	const Result<> done = histories.read_own([&](history::Database &database) {
 		return history::read_digest(database, period, resume, clock, own_digest_limit_bytes)
-			.map([&](std::optional<history::Digest> &&read) { digest = std::move(read); });
+			.transform([&](std::optional<history::Digest> &&read) { digest = std::move(read); });
 	});
 	if (!done)
 		faults_.insert(text("The history of this node could not be read: ", done.error().what, '.'));

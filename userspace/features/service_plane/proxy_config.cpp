@@ -122,7 +122,7 @@ Result<> check_proxy(const Config &config)
 	if (proxy.upstream_ca.empty())
 		return {};
 	return read_ca_file("proxy.upstream_ca", proxy.upstream_ca, upstream_ca_limit_bytes)
-		.map([](const std::string &) {});
+		.transform([](const std::string &) {});
 }
 
 ProxyUse proxy_use_of(const model::Policy &policy)

@@ -62,14 +62,13 @@ TEST_CASE("a parent proxy and the CAs of hosts survive config explain, and no er
 	      "except: [a.test]"}) {
 		const auto refused = config_with("proxy: {parent: {" + parent + "}}");
 		REQUIRE_MESSAGE(!refused, parent);
-		CHECK(refused.error().what.find("hidden") == std::string::npos);
+		CHECK(!refused.error().what.contains("hidden"));
 	}
 }
 
 TEST_CASE("on a one-arm port the explicit port needs the internal networks")
 {
-	CHECK(config_with("proxy: {port: 3128}", one_arm).error().what.find("policy.internal_cidr") !=
-	      std::string::npos);
+	CHECK(config_with("proxy: {port: 3128}", one_arm).error().what.contains("policy.internal_cidr"));
 	const Config config =
 		config_with("proxy: {port: 3128}\npolicy: {internal_cidr: 10.0.0.0/8}", one_arm).value();
 	CHECK(config.dataplane.host_services.at(0).sources == config.policy.internal);

@@ -205,7 +205,7 @@ Result<> ProxyRunner::install()
 	if (fallback_)
 		return {};
 	return steering::FallbackListener::start(config.paths.bpffs, deps_.on_reset)
-		.map([this](auto &&started) { fallback_ = std::forward<decltype(started)>(started); });
+		.transform([this](auto &&started) { fallback_ = std::forward<decltype(started)>(started); });
 }
 
 Result<> ProxyRunner::supervise(State &state, const v1::ProxySettings &given)
@@ -233,7 +233,7 @@ Result<> ProxyRunner::supervise(State &state, const v1::ProxySettings &given)
 	if (!status && launch_.tag.empty())
 		return fail(ErrorKind::not_found, "the program neuwerk-proxy is missing; see proxy.binary");
 	if (!status)
-		return tl::unexpected(status.error());
+		return std::unexpected(status.error());
 	if (is_outdated)
 		return fail(ErrorKind::unavailable,
 			    "the proxy is being replaced: its binary, libraries or options changed");
@@ -246,7 +246,7 @@ Result<> ProxyRunner::supervise(State &state, const v1::ProxySettings &given)
 		return {};
 	status = client_->configure(settings);
 	if (!status && (status.error().kind != ErrorKind::invalid_argument || !given.has_signer()))
-		return tl::unexpected(status.error());
+		return std::unexpected(status.error());
 	state.ca_fault = status ? "" : status.error().what;
 	state.status = status.value_or(state.status);
 	sent_settings_ = std::move(sent);
@@ -260,7 +260,7 @@ Result<> ProxyRunner::send_blocks(ProxyClient &client, std::uint64_t pid)
 	if (!blocks || (blocks == sent_blocks_ && pid == blocks_pid_))
 		return {};
 	lock.unlock();
-	return client.set_blocks(*blocks).map([&](const v1::ProxyStatus &) {
+	return client.set_blocks(*blocks).transform([&](const v1::ProxyStatus &) {
 		lock.lock();
 		sent_blocks_ = blocks;
 		blocks_pid_ = pid;
@@ -280,7 +280,7 @@ Result<> ProxyRunner::retire()
 	supervisor_.reset();
 	client_.reset();
 	fallback_.reset();
-	return steering_.remove().map([this] {
+	return steering_.remove().transform([this] {
 		is_active_ = false;
 		log::info("stopped the proxy, which the policy does not need");
 	});

@@ -354,7 +354,9 @@ Result<std::uint64_t> ServicePlane::count_open_connections() const
 {
 	if (!proxy_process_of(context_.config).lock_is_held())
 		return 0;
-	return ProxyClient(proxy_socket_of(context_.config)).status().map(&v1::ProxyStatus::open_connections);
+	return ProxyClient(proxy_socket_of(context_.config))
+		.status()
+		.transform(&v1::ProxyStatus::open_connections);
 }
 
 void ServicePlane::add_metrics(MetricsPage &page) const

@@ -44,7 +44,7 @@ ConfigKeys parent_keys(ParentConfig &out)
 			section.refuse("", "address is required");
 	};
 	const auto check_username = [&out](ConfigReader &section) {
-		if (out.username.find(':') != std::string::npos)
+		if (out.username.contains(':'))
 			section.refuse("username", "must not contain a colon");
 	};
 	const auto need_both = [&out](ConfigReader &section) {

@@ -28,7 +28,7 @@ Result<> UpstreamReader::read_password()
 	if (!content)
 		return refuse("proxy.parent.password: " + content.error().what);
 	const std::string_view password = content->substr(0, content->find_last_not_of("\r\n") + 1);
-	if (password.size() > password_limit_bytes || password.find('\n') != std::string_view::npos)
+	if (password.size() > password_limit_bytes || password.contains('\n'))
 		return refuse(text("proxy.parent.password: the secret must be one line of at most ",
 				   password_limit_bytes, " bytes"));
 	last_.set_parent_authorization("Basic " + crypto::to_base64(text(parent.username, ':', password)));
@@ -61,10 +61,12 @@ v1::ProxyUpstream UpstreamReader::read()
 	};
 	if (const std::string &path = deps_.config.upstream_ca; !path.empty())
 		note(read_ca_file("proxy.upstream_ca", path, upstream_ca_limit_bytes)
-			     .map([&](const std::string &pem) { last_.set_ca_pem(pem); }));
+			     .transform([&](const std::string &pem) { last_.set_ca_pem(pem); }));
 	for (int i = 0; i < last_.host_cas_size(); i++)
 		note(read_ca_file("proxy.host_cas", host_cas[i].path, host_ca_limit_bytes)
-			     .map([&](const std::string &pem) { last_.mutable_host_cas(i)->set_pem(pem); }));
+			     .transform([&](const std::string &pem) {
+				     last_.mutable_host_cas(i)->set_pem(pem);
+			     }));
 	if (!parent.address.host.empty())
 		note(look_up_parent());
 	if (!parent.username.empty())

@@ -26,7 +26,7 @@ TEST_CASE("a password is read as editors save it, and a failed read or lookup ke
 	CHECK(reader.problem() == "proxy.parent.address: no answer");
 	password = "two\nlines";
 	CHECK(reader.read().parent_authorization() == "Basic YTpw");
-	CHECK(reader.problem().find("one line") != std::string::npos);
+	CHECK(reader.problem().contains("one line"));
 }
 
 } // namespace neuwerk::daemon

@@ -63,7 +63,7 @@ std::string_view presented_by(const api::Request &request)
 		.value_or("");
 }
 
-tl::unexpected<Error> no_session()
+std::unexpected<Error> no_session()
 {
 	return fail(ErrorKind::unauthenticated, "session ended");
 }
@@ -162,7 +162,8 @@ std::vector<fabric::NodeId> Authenticator::members_with_own_keys() const
 {
 	const auto link = links_.find(config_.routing_fabric);
 	std::vector<fabric::NodeId> found;
-	for (const fabric::Member &member : link.map(&Link::members).value_or(std::vector<fabric::Member>()))
+	for (const fabric::Member &member :
+	     link.transform(&Link::members).value_or(std::vector<fabric::Member>()))
 		if (about_of(member).signer() != (*link)->trust().own().public_key &&
 		    !(*link)->trust().shares_key_trust(member))
 			found.push_back(member.node);
@@ -172,7 +173,7 @@ std::vector<fabric::NodeId> Authenticator::members_with_own_keys() const
 // Members with common records need no routing.
 std::string Authenticator::routed_cookie(const std::string &token) const
 {
-	const auto members = links_.find(config_.routing_fabric).map(&Link::members);
+	const auto members = links_.find(config_.routing_fabric).transform(&Link::members);
 	if (!members || members->empty() || (members->size() > 1 && members_with_own_keys().empty()))
 		return token;
 	return text(routed_mark, fabric::name_of_node(members->front().node), '.', token);
@@ -216,7 +217,7 @@ Result<> Authenticator::end_session(identity::Identity &identity, const api::Req
 	}
 	if (const auto token = token_of(cookie); !token)
 		return token.error().kind == ErrorKind::unauthenticated ? Result<>()
-									: tl::unexpected(token.error());
+									: std::unexpected(token.error());
 	const std::string key = key_in_map(cookie);
 	auto erased = links_.call(config_.session_fabric,
 				  [&](fabric::Fabric &own) { return own.erase(session_map, key); });
@@ -227,7 +228,7 @@ Result<> Authenticator::end_session(identity::Identity &identity, const api::Req
 
 Result<> Authenticator::revoke(const Restriction &revocation, const std::string &only_fabric)
 {
-	return events_.broadcast({revocation}, only_fabric).map([&](EmittedEvent event) {
+	return events_.broadcast({revocation}, only_fabric).transform([&](EmittedEvent event) {
 		events_.await_delivery(event);
 		(void)log_.flush();
 	});

@@ -89,7 +89,7 @@ bool PeerTokens::is_active() const
 {
 	return !config_.session_fabric.empty() && config_.session_fabric != config_.records_fabric &&
 	       links_.find(config_.session_fabric)
-		       .map([](const Link *link) { return link->trust().accepts_key_holders(); })
+		       .transform([](const Link *link) { return link->trust().accepts_key_holders(); })
 		       .value_or(false);
 }
 
@@ -125,7 +125,7 @@ bool PeerTokens::is_withdrawn(const std::string &key) const
 std::vector<fabric::KeyId> PeerTokens::read_ring() const
 {
 	const auto members = links_.find(config_.session_fabric)
-				     .map(&Link::members)
+				     .transform(&Link::members)
 				     .value_or(std::vector<fabric::Member>());
 	const std::lock_guard lock(mutex_);
 	return ring_ = members.empty() ? std::vector<fabric::KeyId>() : members.front().key_ids;
@@ -215,7 +215,7 @@ Result<identity::Subject> PeerTokens::verify(std::string_view token, std::int64_
 	else if (const auto public_key = look_up(key); public_key && shares_a_key(*public_key))
 		keys.keys.push_back({parsed.kid, public_key->substr(0, signing_key_bytes)});
 	else if (!public_key && public_key.error().kind != ErrorKind::unauthenticated)
-		return tl::unexpected(public_key.error());
+		return std::unexpected(public_key.error());
 	const identity::Claims &claims = parsed.claims;
 	NW_TRY(identity::check_token(parsed, keys));
 	NW_TRY(identity::check_times(claims, now_ms / 1000));

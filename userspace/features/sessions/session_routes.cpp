@@ -60,7 +60,7 @@ Response log_in(identity::Identity &identity, Authenticator &authenticator, iden
 		return error_response(429, "too many login attempts");
 	auto subject = authenticator.check_token(identity, *token);
 	if (subject)
-		subject = authenticator.admit(*subject).map([&] { return *subject; });
+		subject = authenticator.admit(*subject).transform([&] { return *subject; });
 	if (!subject && subject.error().kind != ErrorKind::unauthenticated)
 		return error_response(500, subject.error().what);
 	if (!subject) {

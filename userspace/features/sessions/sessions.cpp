@@ -132,14 +132,14 @@ Result<identity::Subject> Sessions::authenticate(const identity::Credentials &cr
 Result<std::string> Sessions::log_in(const std::string &token)
 {
 	const auto subject = NW_TRY(authenticator_.check_token(cluster_.identity(), token));
-	return authenticator_.admit(subject).map(
+	return authenticator_.admit(subject).transform(
 		[&] { return set_cookie_of(authenticator_.begin_session(token, subject)); });
 }
 
 // An operator can revoke a leaked token without knowing its id.
 Result<> Sessions::replace_token_by_id(EventRequest &request)
 {
-	if (request.subject.find('.') == std::string::npos)
+	if (!request.subject.contains('.'))
 		return {};
 	const auto subject = authenticator_.check_token(cluster_.identity(), trimmed(request.subject));
 	// A token that is refused, for example because it has expired, may have created some that are not.

@@ -24,7 +24,7 @@ struct Admitted {
 	}
 	[[nodiscard]] bool exports(const std::string &words) const
 	{
-		return report.to_metrics().find(words) != std::string::npos;
+		return report.to_metrics().contains(words);
 	}
 };
 

@@ -413,7 +413,7 @@ TEST_CASE("the wiretap of any node shows the flows of all members")
 	const auto stream = leader.tap("/api/v1/wiretap/stream?proto=tcp");
 	stream->on_ready([&] { woken.release(); });
 	std::string all = stream->take();
-	while (all.find("data: b") == std::string::npos) { // b's comes when it is subscribed
+	while (!all.contains("data: b")) { // b's comes when it is subscribed
 		REQUIRE(woken.try_acquire_for(std::chrono::seconds(20)));
 		all += stream->take();
 	}

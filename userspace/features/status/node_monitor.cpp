@@ -253,7 +253,7 @@ Result<NamedExplanation> NodeMonitor::explain(const model::Packet &question, con
 				     "new flows fail closed: " + poller.error().what};
 	}
 	if (!way)
-		return tl::unexpected(way.error());
+		return std::unexpected(way.error());
 	named.way = std::move(*way);
 	choose_external_address(named.way, question.source, facts, deps_.enforcer.shared_memory());
 	return named;

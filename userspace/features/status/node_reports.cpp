@@ -281,7 +281,7 @@ Result<std::string> NodeReports::flows(const api::FlowFilter &filter)
 		if (listed)
 			return out + "]";
 		if (listed.error().kind != ErrorKind::conflict || tries_left == 1)
-			return tl::unexpected(listed.error());
+			return std::unexpected(listed.error());
 	}
 }
 
@@ -290,7 +290,7 @@ Result<std::string> NodeReports::nat()
 	auto status = NW_TRY(deps_.node.status());
 	json::array pools;
 	if (!status.poller)
-		return tl::unexpected(status.poller.error());
+		return std::unexpected(status.poller.error());
 	const auto config = NW_TRY(deps_.node.dataplane_config());
 	for (const v1::SnatPool &pool : status.poller->snat_pools())
 		pools.push_back(pool_of(pool, config));

@@ -290,7 +290,7 @@ TEST_CASE_FIXTURE(Bench, "status shows the node, its ports and its poller; readi
 	CHECK(tree(appliance->node_status()).at("dataplane").is_null());
 	const std::string checks = appliance->readiness(false, is_ready);
 	CHECK_FALSE(is_ready);
-	CHECK(checks.find("dataplane_running") != std::string::npos);
+	CHECK(checks.contains("dataplane_running"));
 	poller.answers = true;
 	node->drain();
 	(void)appliance->readiness(false, is_ready);
@@ -361,7 +361,7 @@ TEST_CASE_FIXTURE(Bench, "events stream from the subscription on, and end with t
 	const std::string sent = stream->take();
 	CHECK(sent.starts_with("data: {"));
 	CHECK(sent.ends_with("}\n\n"));
-	CHECK(sent.find(R"("kind":"denied")") != std::string::npos);
+	CHECK(sent.contains(R"("kind":"denied")"));
 	CHECK_FALSE(stream->ended());
 	events.close();
 	CHECK(stream->ended());
@@ -408,15 +408,15 @@ TEST_CASE_FIXTURE(Bench, "health, readiness and metrics are answered, and draini
 	CHECK_FALSE(put("{"));
 	const api::Response metrics = node->answer_http("/metrics");
 	CHECK(metrics.content_type == "text/plain; version=0.0.4");
-	CHECK(metrics.body.find("dp_policy_generation 2\n") != std::string::npos);
-	CHECK(metrics.body.find("policy_applies_total{result=\"refused\"} 1\n") != std::string::npos);
-	CHECK(metrics.body.find("poller_restarts_total 2\n") != std::string::npos);
-	CHECK(metrics.body.find("node_check_ok{check=\"next_hop\"} 1\n") != std::string::npos);
+	CHECK(metrics.body.contains("dp_policy_generation 2\n"));
+	CHECK(metrics.body.contains("policy_applies_total{result=\"refused\"} 1\n"));
+	CHECK(metrics.body.contains("poller_restarts_total 2\n"));
+	CHECK(metrics.body.contains("node_check_ok{check=\"next_hop\"} 1\n"));
 	node->drain();
 	CHECK(node->answer_http("/ready").status == 503);
 	const std::string drained = node->answer_http("/metrics").body;
-	CHECK(drained.find("node_check_ok{check=\"draining\"} 0\n") != std::string::npos);
-	CHECK(drained.find("node_ready 0\n") != std::string::npos);
+	CHECK(drained.contains("node_check_ok{check=\"draining\"} 0\n"));
+	CHECK(drained.contains("node_ready 0\n"));
 }
 
 TEST_CASE_FIXTURE(Bench,
@@ -424,7 +424,7 @@ TEST_CASE_FIXTURE(Bench,
 {
 	const api::Response fresh = node->answer_http("/ready/dataplane");
 	CHECK(fresh.status == 503);
-	CHECK(fresh.body.find("everything is dropped until a first policy is written") != std::string::npos);
+	CHECK(fresh.body.contains("everything is dropped until a first policy is written"));
 	CHECK(node->answer_http("/ready").status == 503);
 	CHECK(ask("tcp", 80).at("why") == "no policy has been applied yet: all traffic is denied");
 	REQUIRE(put(first_document));

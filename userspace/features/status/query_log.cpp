@@ -47,7 +47,7 @@ boost::json::array QueryLog::read(const Filter &filter)
 	is_watched = true;
 	std::vector<Entry> wanted;
 	for (const Entry &entry : entries_)
-		if (wanted.size() < filter.limit && entry.name.find(filter.name_part) != std::string::npos &&
+		if (wanted.size() < filter.limit && entry.name.contains(filter.name_part) &&
 		    (!filter.clients || filter.clients->contains(entry.query.client)))
 			wanted.push_back(entry);
 	lock.unlock();

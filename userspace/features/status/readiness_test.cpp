@@ -184,32 +184,28 @@ TEST_CASE("a slow or nearly full disk passes the check with a warning")
 {
 	HealthInputs now = all_well();
 	now.storage = {.free_bytes = 5000, .total_bytes = 10'000, .free_bytes_min = 100};
-	CHECK(to_json(checks_of(now)).find(R"({"name":"storage","ok":true,"detail":null})") !=
-	      std::string::npos);
+	CHECK(to_json(checks_of(now)).contains(R"({"name":"storage","ok":true,"detail":null})"));
 	now.storage.is_slow = true;
-	CHECK(to_json(checks_of(now)).find(R"("ok":true,"detail":"slow disk: writes take longer)") !=
-	      std::string::npos);
+	CHECK(to_json(checks_of(now)).contains(R"("ok":true,"detail":"slow disk: writes take longer)"));
 	now.storage = {.free_bytes = 900, .total_bytes = 10'000, .free_bytes_min = 100};
-	CHECK(to_json(checks_of(now)).find(R"("ok":true,"detail":"nearly full: 900 bytes)") !=
-	      std::string::npos);
+	CHECK(to_json(checks_of(now)).contains(R"("ok":true,"detail":"nearly full: 900 bytes)"));
 	CHECK(is_ready(checks_of(now)));
 }
 
 TEST_CASE("a member without failure tolerance is ready, warns and exports a metric")
 {
 	HealthInputs now = all_well();
-	CHECK(to_metrics(checks_of(now)).find("cluster_losses_survived") == std::string::npos); // alone
+	CHECK(!to_metrics(checks_of(now)).contains("cluster_losses_survived")); // alone
 	now.cluster = ClusterHealth{.cluster = "leads in term 3", .losses_survived = 1};
-	CHECK(to_json(checks_of(now)).find(R"({"name":"cluster","ok":true,"detail":null})") !=
-	      std::string::npos);
-	CHECK(to_metrics(checks_of(now)).find("\ncluster_losses_survived 1\n") != std::string::npos);
+	CHECK(to_json(checks_of(now)).contains(R"({"name":"cluster","ok":true,"detail":null})"));
+	CHECK(to_metrics(checks_of(now)).contains("\ncluster_losses_survived 1\n"));
 	now.cluster->losses_survived = 0;
 	now.cluster->loss_warning = "one more loss stops writes: node n3 votes and is gone";
 	CHECK(to_json(checks_of(now))
-		      .find(R"({"name":"cluster","ok":true,"detail":"one more loss stops writes: node n3 votes and is gone"})") !=
-	      std::string::npos);
+		      .contains(
+			      R"({"name":"cluster","ok":true,"detail":"one more loss stops writes: node n3 votes and is gone"})"));
 	CHECK(is_ready(checks_of(now)));
-	CHECK(to_metrics(checks_of(now)).find("\ncluster_losses_survived 0\n") != std::string::npos);
+	CHECK(to_metrics(checks_of(now)).contains("\ncluster_losses_survived 0\n"));
 	now.cluster->fault = "no leader is known in term 3";
 	CHECK(checks_of(now)[6].detail == "cluster membership not ready: no leader is known in term 3");
 	CHECK_FALSE(is_ready(checks_of(now)));

@@ -50,7 +50,7 @@ Response policy_telemetry(Services &services, Reports &reports, const Call &call
 
 Response counters(Services &services, Reports &reports, const Call &call)
 {
-	return as_json(reports.counters().map([&](const std::string &own) {
+	return as_json(reports.counters().transform([&](const std::string &own) {
 		boost::json::value body = boost::json::parse(own);
 		add_peer_totals(services, call, Totals::counters, body.as_object());
 		return boost::json::serialize(body);
@@ -104,7 +104,7 @@ Result<std::shared_ptr<StreamSource>> member_wiretap(Cluster &cluster, const std
 {
 	auto answered = cluster.pass(node_id, question);
 	if (!answered)
-		return tl::unexpected(answered.error());
+		return std::unexpected(answered.error());
 	if (const std::string failure = failure_of(answered); !failure.empty())
 		return fail(ErrorKind::forbidden, failure);
 	if (!answered->stream)

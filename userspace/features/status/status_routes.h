@@ -29,7 +29,8 @@ public:
 
 	[[nodiscard]] Result<std::string> stats()
 	{
-		return stats_object().map([](const auto &object) { return boost::json::serialize(object); });
+		return stats_object().transform(
+			[](const auto &object) { return boost::json::serialize(object); });
 	}
 };
 

@@ -34,7 +34,7 @@ Result<std::string> support_archive(const Context &context, const ClusterNode &c
 	}
 	if (const Membership *membership = cluster.membership())
 		content.cluster = [membership] {
-			return membership->state().map([](const api::ClusterState &state) {
+			return membership->state().transform([](const api::ClusterState &state) {
 				return api::cluster_summary(state, unix_ms());
 			});
 		};

@@ -184,7 +184,7 @@ Result<ClusterRuleCounts> cluster_rule_counts(api::Services &services, const api
 	};
 	const api::Report report{api::Report::Kind::rule_hits, std::string(rule_hits_path),
 				 checks_open_flows ? "open_flows=true" : "open_flows=false"};
-	return api::visit_peer_items(services, call, report, add).map([&](json::object &&envelope) {
+	return api::visit_peer_items(services, call, report, add).transform([&](json::object &&envelope) {
 		return ClusterRuleCounts{std::move(counts), std::move(envelope)};
 	});
 }

@@ -67,7 +67,7 @@ void read_place(Diagnostic &diagnostic)
 		return;
 	}
 	diagnostic.line = number_after(diagnostic.message, " (line ");
-	if (head.find(' ') == std::string_view::npos)
+	if (!head.contains(' '))
 		diagnostic.path = head;
 }
 

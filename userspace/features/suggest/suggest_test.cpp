@@ -17,7 +17,7 @@ using Lines = std::vector<std::string>;
 Result<Evaluator> load_for_test(const std::string &document)
 {
 	return policy::parse(document, policy::Syntax::yaml, model::Action::deny, policy::Writer::person)
-		.map([](const model::Policy &read) {
+		.transform([](const model::Policy &read) {
 			return Evaluator{
 				read,
 				policy::compile(read, {{parse_network("10.0.0.0/8").value()}}, {}).value()};
@@ -84,7 +84,7 @@ struct Outcome {
 				all += note;
 		for (const auto &[skipped, count] : plan.skipped)
 			all += skipped.reason;
-		return all.find(words) != std::string::npos;
+		return all.contains(words);
 	}
 
 	Plan plan;
@@ -158,7 +158,7 @@ TEST_CASE("a policy without groups gets its first rule, in every layout")
 				     "---\n{default_policy: deny, source_groups: []}\n"}) {
 		const Outcome outcome(document, {packet("", 22)}, {"", true, true});
 		CHECK(outcome.allows("", 22));
-		CHECK(outcome.proposal.document.find("dns_order") == std::string::npos);
+		CHECK(!outcome.proposal.document.contains("dns_order"));
 	}
 }
 

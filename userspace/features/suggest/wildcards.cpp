@@ -61,8 +61,7 @@ void offer_wildcards(const Evaluator &current, const Options &options, Plan &pla
 		for (const auto &[parent, count] : siblings) {
 			const std::string wildcard = "*." + parent;
 			if (count < wildcard_sibling_count || excluded.contains(parent) ||
-			    current.lists.tables.is_watched(parent) ||
-			    parent.find('.') == std::string::npos ||
+			    current.lists.tables.is_watched(parent) || !parent.contains('.') ||
 			    hosts::check_scope(wildcard) != std::string() ||
 			    precedes_deny_rule(current.policy, rule.place))
 				continue;

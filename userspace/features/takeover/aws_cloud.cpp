@@ -124,17 +124,17 @@ CloudResult<std::string> AwsCloud::interface_for(const HostPorts &ports, std::si
 		mac = found == ports.floating_macs.end() ? "" : found->second;
 	}
 	if (mac.empty())
-		return tl::unexpected(CloudError{"the data port for it is missing", "NoPort", true});
+		return std::unexpected(CloudError{"the data port for it is missing", "NoPort", true});
 	std::unique_lock lock(mutex_);
 	if (const auto known = interfaces_.find(mac); known != interfaces_.end())
 		return known->second;
 	lock.unlock();
 	const auto id = client_.metadata().read(metadata_path(mac, "interface-id"));
 	if (!id)
-		return tl::unexpected(metadata_error_of(id.error()));
+		return std::unexpected(metadata_error_of(id.error()));
 	if (!id->starts_with("eni-") || printable_id(*id) != *id)
-		return tl::unexpected(CloudError{"instance metadata: the id of the interface is malformed",
-						 "Metadata", true});
+		return std::unexpected(CloudError{"instance metadata: the id of the interface is malformed",
+						  "Metadata", true});
 	lock.lock();
 	return interfaces_[mac] = *id;
 }
@@ -160,7 +160,7 @@ CloudResult<aws::Ec2Request> AwsCloud::request_for(const HostPorts &ports, std::
 			 {"AllowReassignment", "true"}},
 			call_timeout};
 	if (ports.snat_address.is_unspecified())
-		return tl::unexpected(CloudError{"this node has no SNAT address yet", "NoPort", true});
+		return std::unexpected(CloudError{"this node has no SNAT address yet", "NoPort", true});
 	return aws::Ec2Request{"AssociateAddress",
 			       {{"AllocationId", config_.elastic_address},
 				{"NetworkInterfaceId", interface},
@@ -172,7 +172,7 @@ CloudResult<aws::Ec2Request> AwsCloud::request_for(const HostPorts &ports, std::
 CloudResult<std::string> AwsCloud::claim_one(const HostPorts &ports, std::size_t index)
 {
 	const auto request = NW_TRY(request_for(ports, index));
-	NW_TRY(aws::call_ec2(client_, request).map_error(cloud_error_of));
+	NW_TRY(aws::call_ec2(client_, request).transform_error(cloud_error_of));
 	return interface_for(ports, index);
 }
 
@@ -206,10 +206,10 @@ AwsCloud::Observations AwsCloud::observe_routes(const HostPorts &ports)
 						found[i] = observation_in(table,
 									  config_.routes[i].destination, own);
 		};
-		return aws::list_ec2(client_, request, read_page).map_error(cloud_error_of);
+		return aws::list_ec2(client_, request, read_page).transform_error(cloud_error_of);
 	});
 	if (!listed)
-		found.assign(found.size(), tl::unexpected(listed.error()));
+		found.assign(found.size(), std::unexpected(listed.error()));
 	return found;
 }
 
@@ -220,11 +220,10 @@ CloudResult<Observation> AwsCloud::observe_floating(const HostPorts &ports, std:
 	const auto own = NW_TRY(interface_for(ports, index));
 	return client_.metadata()
 		.read(metadata_path(ports.floating_macs.at(address), "local-ipv4s"))
-		.map_error(metadata_error_of)
-		.map([&](const std::string &lines) {
+		.transform_error(metadata_error_of)
+		.transform([&](const std::string &lines) {
 			const bool is_listed =
-				text('\n', lines, '\n').find(text('\n', format_address(address), '\n')) !=
-				std::string::npos;
+				text('\n', lines, '\n').contains(text('\n', format_address(address), '\n'));
 			return is_listed ? Observation{Location::here, own}
 					 : Observation{Location::elsewhere};
 		});
@@ -236,7 +235,7 @@ CloudResult<Observation> AwsCloud::observe_elastic(const HostPorts &ports, std::
 	const auto response = aws::call_ec2(
 		client_, {"DescribeAddresses", {{"AllocationId.1", config_.elastic_address}}, call_timeout});
 	if (!response && response.error().failure != aws::Ec2Failure::not_found)
-		return tl::unexpected(cloud_error_of(response.error()));
+		return std::unexpected(cloud_error_of(response.error()));
 	if (!response || response->items("addressesSet").empty())
 		return Observation{Location::missing};
 	const aws::XmlElement &address = response->items("addressesSet").front();
@@ -268,7 +267,7 @@ CloudCheck AwsCloud::check(const HostPorts &ports, bool with_dry_run)
 			testable.push_back(i);
 	const auto dry_runs = call_in_parallel(testable, [&](std::size_t index) {
 		return request_for(ports, index).and_then([&](const aws::Ec2Request &request) {
-			return aws::dry_run_ec2(client_, request).map_error(cloud_error_of);
+			return aws::dry_run_ec2(client_, request).transform_error(cloud_error_of);
 		});
 	});
 	for (std::size_t i = 0; i < testable.size(); i++)

@@ -34,7 +34,7 @@ struct PlannedNode {
 		std::vector<CloudResult<std::string>> results(due.size(), at_self.target);
 		for (std::size_t i = 0; i < due.size(); i++)
 			if (claim_error)
-				results[i] = tl::unexpected(*claim_error);
+				results[i] = std::unexpected(*claim_error);
 			else if (!is_cloud_lagging)
 				cloud[due[i]] = at_self;
 		planner.finish_claim(results, now);
@@ -44,12 +44,12 @@ struct PlannedNode {
 		CloudCheck found;
 		for (const Observation &each : cloud)
 			found.resources.push_back(
-				{check_error ? CloudResult<Observation>(tl::unexpected(*check_error))
+				{check_error ? CloudResult<Observation>(std::unexpected(*check_error))
 					     : each});
 		if (with_dry_run && !check_error) {
 			dry_run_count++;
 			found.resources[0].dry_run =
-				dry_run_error ? tl::unexpected(*dry_run_error) : CloudResult<>();
+				dry_run_error ? std::unexpected(*dry_run_error) : CloudResult<>();
 		}
 		return found;
 	}
@@ -195,7 +195,7 @@ TEST_CASE("a node that was active before a restart keeps its rank while the API 
 		ClaimPlanner planner({{Resource::Kind::route, "route"}});
 		planner.update(was_active, {}, {});
 		REQUIRE(planner.start_check({}));
-		planner.finish_check({{{tl::unexpected(throttled)}}}, {});
+		planner.finish_check({{{std::unexpected(throttled)}}}, {});
 		CHECK(planner.fault().empty() == was_active);
 	}
 }
@@ -216,7 +216,7 @@ TEST_CASE_FIXTURE(PlannedNode, "a refused claim stays a fault although the dry r
 	activate();
 	is_active = false;
 	CHECK(run(ClaimPlanner::refusal_lifetime - 10s) == 0);
-	CHECK(planner.fault().find("pair resume") != std::string::npos);
+	CHECK(planner.fault().contains("pair resume"));
 	SUBCASE("until its time is over")
 	{
 		run(20s);

@@ -39,7 +39,7 @@ struct CloudError {
 	bool is_transient = false;
 };
 template <typename T = void>
-using CloudResult = tl::expected<T, CloudError>;
+using CloudResult = std::expected<T, CloudError>;
 
 // The state of this node's ports. MAC addresses are in lower case, with colons.
 struct HostPorts {

@@ -48,7 +48,7 @@ struct AwsNode {
 				   {"rtb-2", parse_network("0.0.0.0/0").value()}},
 			.elastic_address = "eipalloc-1"},
 		       {address_of("10.0.0.5")},
-		       {"us-east-1", "", "http://metadata.test"},
+		       {{"us-east-1", ""}, "http://metadata.test"},
 		       {credentials.clock, [] { return 0; }, {}, std::bind_front(&AwsNode::fetch, this)}};
 
 	Result<api::OutboundResponse> fetch(const api::OutboundRequest &request,

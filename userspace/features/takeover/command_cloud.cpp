@@ -41,13 +41,13 @@ CloudResult<Observation> CommandCloud::run(const std::string &verb) const
 	if (done.exit_status == 0 || (done.exit_status == exit_elsewhere && verb == "check"))
 		return Observation{done.exit_status == 0 ? Location::here : Location::elsewhere, line};
 	if (!done.started)
-		return tl::unexpected(
+		return std::unexpected(
 			CloudError{text("timeout(1) did not start: ", done.error), "NotStarted"});
 	if (done.exit_status == exit_timed_out || done.exit_status < 0)
-		return tl::unexpected(
+		return std::unexpected(
 			CloudError{text(command, " was killed, or did not end within ", timeout_s, " s"),
 				   "Timeout", true});
-	return tl::unexpected(CloudError{
+	return std::unexpected(CloudError{
 		text(command, " exited with status ", done.exit_status, line.empty() ? "" : ": ", line),
 		text("Exit", done.exit_status)});
 }
@@ -59,7 +59,7 @@ CloudCheck CommandCloud::check(const HostPorts &, bool)
 
 std::vector<CloudResult<std::string>> CommandCloud::claim(const HostPorts &, const std::vector<std::size_t> &)
 {
-	return {run("claim").map([](const Observation &) { return std::string(); })};
+	return {run("claim").transform([](const Observation &) { return std::string(); })};
 }
 
 } // namespace neuwerk::takeover

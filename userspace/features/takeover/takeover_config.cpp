@@ -29,7 +29,7 @@ Result<TableRoute> parse_table_route(const std::string &written)
 	if (!is_resource_id(table, "rtb-"))
 		return refuse(text('\'', table, "' is not the id of a route table, such as rtb-0a1b2c3d"));
 	return parse_network(space == std::string::npos ? "0.0.0.0/0" : written.substr(space + 1))
-		.map([&](const Network &destination) {
+		.transform([&](const Network &destination) {
 			return TableRoute{table, destination};
 		});
 }

@@ -32,7 +32,7 @@ const std::vector<QueryChoice> &choices()
 	return all;
 }
 
-tl::unexpected<Error> bad_value(std::string_view parameter, std::string_view value)
+std::unexpected<Error> bad_value(std::string_view parameter, std::string_view value)
 {
 	return fail(ErrorKind::invalid_argument, text("invalid ", parameter, " value: ", value));
 }
@@ -102,7 +102,7 @@ Result<ThreatQuery> stored_threat_query(const state::Store &store)
 {
 	const auto settings = NW_TRY(read_threat_intel(store));
 	return store.get(records::key::threat_silences)
-		.map([&](const std::optional<state::Record> &silences) {
+		.transform([&](const std::optional<state::Record> &silences) {
 			return ThreatQuery{.threshold = settings.alert_threshold,
 					   .silences = Silences(silences ? silences->value : "")};
 		});
@@ -111,7 +111,7 @@ Result<ThreatQuery> stored_threat_query(const state::Store &store)
 Result<ThreatQuery> threat_query(const state::Store &store, const Call &call)
 {
 	auto query = NW_TRY(stored_threat_query(store));
-	return read_parameters(call, query).map([&] { return query; });
+	return read_parameters(call, query).transform([&] { return query; });
 }
 
 } // namespace neuwerk::api

@@ -51,7 +51,7 @@ Result<std::map<std::string, std::string>> LoginRecords::list(const state::Store
 	std::unique_lock lock(mutex_);
 	auto all = pending_;
 	lock.unlock();
-	return store.list(prefix).map([&](const std::vector<state::Record> &stored) {
+	return store.list(prefix).transform([&](const std::vector<state::Record> &stored) {
 		for (const state::Record &record : stored)
 			all.emplace(record.key, record.value);
 		std::erase_if(all, [&](const auto &each) {

@@ -101,7 +101,7 @@ std::string Users::name_of(const std::string &sub) const
 	if (crypto::canonical_uuid(sub))
 		return cluster_.identity()
 			.account(sub)
-			.map([](const auto &account) { return account.name; })
+			.transform([](const auto &account) { return account.name; })
 			.value_or(sub);
 	const std::string name =
 		sub.starts_with("sso:") ? records_->get(cluster_.store(), text(records::key::user_names, sub))

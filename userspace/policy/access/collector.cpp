@@ -43,7 +43,7 @@ std::vector<std::string> excepted_from(const std::vector<std::string> &names,
 {
 	std::vector<hosts::Entry> wildcards;
 	for (const std::string &entry : names)
-		if (entry.find('*') != std::string::npos)
+		if (entry.contains('*'))
 			wildcards.push_back({entry, 0});
 	std::vector<std::string> excepted;
 	if (wildcards.empty())

@@ -304,7 +304,7 @@ std::uint32_t add_entries(const Entries &entries, Diagram &diagram, Work &work)
 Result<Classifier> tables_of(Diagram &diagram, std::uint32_t root, const Work &work)
 {
 	if (diagram.problem())
-		return tl::unexpected(*diagram.problem());
+		return std::unexpected(*diagram.problem());
 	if (work.is_spent())
 		return fail(ErrorKind::resource_exhausted, "more work than the compiler may do");
 	Classifier tables;

@@ -58,7 +58,7 @@ public:
 				head_.classes[field] = of_classes.add_field(static_cast<nw_field>(field),
 									    classes_[field]->slices);
 		if (of_classes.problem())
-			return tl::unexpected(*of_classes.problem());
+			return std::unexpected(*of_classes.problem());
 		nodes = of_classes.take_nodes();
 		notes_.first_rest_node = nodes.size();
 		Diagram diagram(budget_, std::move(nodes), decisions_of(all_.entries));

@@ -17,7 +17,7 @@ constexpr std::uint32_t number_max = 0xffffffff; // the last range has all that 
 Key key_of(const Address &address)
 {
 	const auto [high, low] = std::bit_cast<Key>(address);
-	return {__builtin_bswap64(high), __builtin_bswap64(low)};
+	return {std::byteswap(high), std::byteswap(low)};
 }
 
 // Returns the first address after the prefix, or nothing at the end of the address space.
@@ -103,7 +103,7 @@ Address Ipv6Ranges::example_of(std::uint32_t number) const
 	     {Key{key[0], key[1] + 1}, Key{0x2000ull << 48, 1}, Key{0x20010db8ull << 32, 1}})
 		if (number_of(usual) == number_of(key))
 			key = usual;
-	return std::bit_cast<Address>(Key{__builtin_bswap64(key[0]), __builtin_bswap64(key[1])});
+	return std::bit_cast<Address>(Key{std::byteswap(key[0]), std::byteswap(key[1])});
 }
 
 nw_ranges Ipv6Ranges::append_to(std::vector<nw_policy_node> &nodes) const

@@ -38,7 +38,7 @@ bool matches_nameless_traffic(const model::Match &match)
 
 bool is_wildcard(std::string_view entry)
 {
-	return entry.starts_with('.') || entry.find('*') != std::string_view::npos;
+	return entry.starts_with('.') || entry.contains('*');
 }
 
 bool is_enforced_deny(const NameRule &rule)

@@ -202,7 +202,7 @@ Result<Node> read_json(std::string_view bytes)
 	std::string converted;
 	const auto decoded = utf8_of(bytes, converted);
 	if (!decoded)
-		return tl::unexpected(decoded.error());
+		return std::unexpected(decoded.error());
 	const std::string_view document = *decoded;
 	json::parse_options options;
 	options.max_depth = depth_limit;

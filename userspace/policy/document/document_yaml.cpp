@@ -82,7 +82,7 @@ public:
 		for (bool has_document = false;;) {
 			const auto event = parser_.next();
 			if (!event)
-				return tl::unexpected(event.error());
+				return std::unexpected(event.error());
 			if (event->type == Type::stream_end && has_document)
 				return tree_.last();
 			if (event->type == Type::stream_end)

@@ -48,7 +48,7 @@ std::string office(const std::string &rules, std::string_view sources = "cidrs: 
 
 bool has(const std::string &words, std::string_view part)
 {
-	return words.find(part) != std::string::npos;
+	return words.contains(part);
 }
 
 const std::string feed_set = "sets: [{id: listed, feeds: [f]}]\n";

@@ -132,9 +132,8 @@ private:
 
 bool says_cancelled(std::string_view what)
 {
-	return std::ranges::any_of(
-		std::array{unreached_words, overridden_words, undeciding_words},
-		[&](std::string_view words) { return what.find(words) != std::string_view::npos; });
+	return std::ranges::any_of(std::array{unreached_words, overridden_words, undeciding_words},
+				   [&](std::string_view words) { return what.contains(words); });
 }
 
 FixableWarning warning_of(const model::Policy &policy, const Cancelled &cancelled)

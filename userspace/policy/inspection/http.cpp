@@ -68,17 +68,16 @@ std::optional<std::string> decoded_path(std::string_view target)
 	const std::string_view raw = target.substr(0, target.find('?'));
 	if (raw == "*")
 		return "*";
-	if (!raw.starts_with('/') || target.find('#') != std::string_view::npos)
+	if (!raw.starts_with('/') || target.contains('#'))
 		return std::nullopt;
 	for (std::size_t at = 0; (at = raw.find('%', at)) != std::string_view::npos; at++)
 		if (!escape_at(raw, at))
 			return std::nullopt;
-	const bool has_dot = raw.find("/.") != std::string_view::npos;
+	const bool has_dot = raw.contains("/.");
 	std::string path = has_dot ? percent_decoded(without_single_dots(raw)) : percent_decoded(raw);
-	if (std::ranges::any_of(path, is_forbidden) || path.find("//") != std::string::npos ||
-	    has_dot_segment(path))
+	if (std::ranges::any_of(path, is_forbidden) || path.contains("//") || has_dot_segment(path))
 		return std::nullopt;
-	if (path.find('%') == std::string::npos)
+	if (!path.contains('%'))
 		return path;
 	std::string layer = path;
 	for (int i = 0; i < decoding_limit_count; i++)

@@ -249,12 +249,11 @@ bool Matchers::matches_path(std::string_view decoded) const
 	const model::HttpPath &wanted = *tls_->http->request->path;
 	// A rule may spell its path as it appears in a URL.
 	const auto equals = [&](const std::string &path) {
-		return path.find('%') == std::string::npos ? decoded == path
-							   : decoded == percent_decoded(path);
+		return !path.contains('%') ? decoded == path : decoded == percent_decoded(path);
 	};
 	const auto begins = [&](const std::string &path) {
-		return path.find('%') == std::string::npos ? decoded.starts_with(path)
-							   : decoded.starts_with(percent_decoded(path));
+		return !path.contains('%') ? decoded.starts_with(path)
+					   : decoded.starts_with(percent_decoded(path));
 	};
 	return std::ranges::any_of(wanted.exact, equals) || std::ranges::any_of(wanted.prefix, begins) ||
 	       (wanted.regex && finds(*wanted.regex, decoded));

@@ -93,7 +93,7 @@ std::string without_parameters(std::string_view path)
 
 std::vector<std::string> path_readings(std::string_view target)
 {
-	if (!target.starts_with('/') || target.find('#') != std::string_view::npos)
+	if (!target.starts_with('/') || target.contains('#'))
 		return {};
 	std::vector<std::string> spellings{std::string(target.substr(0, target.find('?')))}, readings;
 	const auto add = [](std::vector<std::string> &all, std::string path) {

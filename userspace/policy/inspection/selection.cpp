@@ -126,7 +126,7 @@ bool asks_for_echo(const Request &request)
 		return word == "trace" || word == "track";
 	};
 	return echoes(request.method) || std::ranges::any_of(request.headers, [&](const Header &header) {
-		       return lower(header.name).find("method") != std::string::npos && echoes(header.value);
+		       return lower(header.name).contains("method") && echoes(header.value);
 	       });
 }
 
@@ -145,7 +145,7 @@ struct Selection::Exchange {
 	{
 		const Matchers &matchers = *rule.matchers;
 		// Some servers end the query at a fragment, and some do not.
-		if (matchers.has_query() && request.target.find('#') != std::string_view::npos)
+		if (matchers.has_query() && request.target.contains('#'))
 			return refusal(decision, rule, Reason::bad_path, "the target has a fragment");
 		if (!matchers.matches_request(request, !rule.denies))
 			return std::nullopt;

@@ -134,7 +134,7 @@ bool names_clients(std::string_view word)
 {
 	return (word.starts_with("src") || word.starts_with("source") || word.starts_with("from") ||
 		word.starts_with("client") || word == "saddr") &&
-	       word.find("port") == std::string_view::npos;
+	       !word.contains("port");
 }
 
 std::string advice(std::string_view key, const std::vector<std::string_view> &known)

@@ -311,7 +311,7 @@ Result<Resolved> resolve(const model::Policy &written, const SetBindings &bindin
 		NW_TRY(resolver.resolve(group));
 	for (model::InboundRule &rule : out.policy.inbound)
 		NW_TRY(resolver.resolve(rule));
-	return add_aliases(bindings.members, special_sources, out).map([&] { return std::move(out); });
+	return add_aliases(bindings.members, special_sources, out).transform([&] { return std::move(out); });
 }
 
 bool Resolved::is_dynamic() const

@@ -53,7 +53,7 @@ Result<Egress> ClientRoutes::egress_of(const model::Packet &packet, bool is_pare
 	egress.is_untranslated = !is_parent && may_keep_source(packet, *port, goes_inside);
 	if (goes_inside || !packet.destination.is_ipv4() || memory_.config->snat_mode == NW_SNAT_NONE)
 		return egress;
-	return source_of(packet, *port, route.hop).map([&](const std::optional<Address> &source) {
+	return source_of(packet, *port, route.hop).transform([&](const std::optional<Address> &source) {
 		egress.source = source;
 		return egress;
 	});

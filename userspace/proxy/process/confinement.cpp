@@ -50,7 +50,7 @@ Result<> prepare_confinement()
 		setrlimit(RLIMIT_NOFILE, &files);
 	}
 	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0)
-		return tl::unexpected(system_error("set", "no_new_privs", errno));
+		return std::unexpected(system_error("set", "no_new_privs", errno));
 	return {};
 }
 

@@ -91,13 +91,13 @@ public:
 	Result<> attach(std::span<const Fd> listeners)
 	{
 		if (!object_ || !raw_ipv4_)
-			return tl::unexpected(system_error("open", "the filter and socket for SYNs", errno));
+			return std::unexpected(system_error("open", "the filter and socket for SYNs", errno));
 		ring_.reset(ring_buffer__new(fd(), on_record, &taken_, nullptr));
 		const int program = bpf_program__fd(object_->progs.nw_hold_syn);
 		for (const Fd &listener : listeners)
 			if (!ring_ || setsockopt(listener.get(), SOL_SOCKET, SO_ATTACH_BPF, &program,
 						 sizeof program) != 0)
-				return tl::unexpected(system_error("attach", "the filter for SYNs", errno));
+				return std::unexpected(system_error("attach", "the filter for SYNs", errno));
 		return {};
 	}
 
@@ -167,7 +167,7 @@ private:
 Result<std::shared_ptr<SynSource>> hold_syns(std::span<const Fd> listeners)
 {
 	auto syns = std::make_shared<HeldSyns>();
-	return syns->attach(listeners).map([&] { return std::shared_ptr<SynSource>(syns); });
+	return syns->attach(listeners).transform([&] { return std::shared_ptr<SynSource>(syns); });
 }
 
 } // namespace neuwerk::proxy

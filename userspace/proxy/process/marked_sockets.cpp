@@ -76,12 +76,12 @@ Result<Fd> MarkedSockets::start_helper()
 {
 	std::array<int, 2> ends{};
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0)
-		return tl::unexpected(system_error("open", "socket pair", errno));
+		return std::unexpected(system_error("open", "socket pair", errno));
 	Fd proxy_end(ends[0]);
 	const Fd helper_end(ends[1]);
 	const pid_t child = fork();
 	if (child < 0)
-		return tl::unexpected(system_error("fork", "socket helper", errno));
+		return std::unexpected(system_error("fork", "socket helper", errno));
 	if (child == 0) {
 		proxy_end.reset();
 		serve(helper_end);
@@ -95,7 +95,7 @@ Result<Fd> MarkedSockets::open(int family, std::uint32_t mark, bool is_transpare
 	const std::scoped_lock lock(mutex_);
 	Exchange exchange{++sequence_, mark, family, is_transparent ? 1 : 0, 0};
 	if (send(helper_.get(), &exchange, sizeof exchange, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
-		return tl::unexpected(system_error("ask", "the socket helper", errno));
+		return std::unexpected(system_error("ask", "the socket helper", errno));
 	for (;;) { // A reply with an earlier sequence has come after its timeout.
 		Envelope reply(exchange);
 		if (TEMP_FAILURE_RETRY(recvmsg(helper_.get(), &reply.message, MSG_CMSG_CLOEXEC)) !=
@@ -111,7 +111,7 @@ Result<Fd> MarkedSockets::open(int family, std::uint32_t mark, bool is_transpare
 			return received;
 		if (exchange.error == 0)
 			return fail(ErrorKind::resource_exhausted, "socket: too many open files");
-		return tl::unexpected(system_error("open", "a socket in the helper", exchange.error));
+		return std::unexpected(system_error("open", "a socket in the helper", exchange.error));
 	}
 }
 

@@ -79,7 +79,7 @@ Result<Fd> take_lock(const std::string &path)
 {
 	Fd lock(open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
 	if (!lock)
-		return tl::unexpected(system_error("open", path, errno));
+		return std::unexpected(system_error("open", path, errno));
 	if (flock(lock.get(), LOCK_EX | LOCK_NB) != 0)
 		return fail(ErrorKind::conflict, text("another neuwerk-proxy is running: it holds ", path));
 	return lock;

@@ -52,7 +52,7 @@ Result<UplinkWatch> UplinkWatch::open()
 {
 	constexpr unsigned groups = RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV4_ROUTE | RTMGRP_IPV4_RULE |
 				    RTMGRP_IPV6_ROUTE | netlink::group_bit(RTNLGRP_IPV6_RULE);
-	return netlink::Socket::open(NETLINK_ROUTE, groups).map([](netlink::Socket socket) {
+	return netlink::Socket::open(NETLINK_ROUTE, groups).transform([](netlink::Socket socket) {
 		UplinkWatch watch;
 		watch.changes_ = std::move(socket);
 		return watch;

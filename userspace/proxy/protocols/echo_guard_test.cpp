@@ -82,7 +82,7 @@ std::string guarded_response(const std::string &response, std::size_t piece_byte
 	world.feed(*bridge, client_side,
 		   "GET / HTTP/1.1\r\nHost: a.test\r\nUpgrade: websocket\r\nSec-WebSocket-Extensions: "
 		   "a\r\n\r\n");
-	CHECK(world.to[server_side].bytes.find("Extensions") == std::string::npos);
+	CHECK(!world.to[server_side].bytes.contains("Extensions"));
 	if (world.feed(*bridge, server_side, response, piece_bytes))
 		bridge->receive_end(server_side, End::cut);
 	CHECK(world.reason == reason);
@@ -147,7 +147,7 @@ TEST_CASE("a compressed body passes unchanged, or ends before the secret")
 				CHECK(guard->problem()->reason == inspection::Reason::secret_echoed);
 				CHECK(decoded_from(coding, got).size() <
 				      size + EchoSearch::withheld_min_bytes);
-				CHECK(got.find(echoed.substr(0, 8)) == std::string::npos);
+				CHECK(!got.contains(echoed.substr(0, 8)));
 			}
 }
 
@@ -185,7 +185,7 @@ TEST_CASE("HTTP/1 masks heads and trailers, and delivers a body that only starts
 	for (const std::string &head : {ok + "\r\n", ok + "Content-Length: 8\r\n\r\n",
 					std::string("HTTP/1.1 101 \r\nUpgrade: websocket\r\n\r\n")}) {
 		CHECK(guarded_response(head + "a tok-4f", 1, none) == head + "a tok-4f");
-		if (head.find("Length") == std::string::npos)
+		if (!head.contains("Length"))
 			CHECK(guarded_response(text(head, "a ", echoed, " b"), SIZE_MAX, secret_echoed) ==
 			      head + "a ");
 	}

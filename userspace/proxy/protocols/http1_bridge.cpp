@@ -42,8 +42,8 @@ std::string_view phrase_of(unsigned status)
 // Such a protocol would carry further requests, with any Host.
 bool may_carry_requests(const std::string &upgrade)
 {
-	return upgrade.find(',') != std::string::npos || upgrade.starts_with("h2") ||
-	       upgrade.starts_with("http") || upgrade.starts_with("tls");
+	return upgrade.contains(',') || upgrade.starts_with("h2") || upgrade.starts_with("http") ||
+	       upgrade.starts_with("tls");
 }
 
 // The server then answers in HTTP/1.1, as every client that offers an upgrade must expect.

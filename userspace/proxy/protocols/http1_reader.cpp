@@ -235,7 +235,7 @@ Http1Reader::Step Http1Reader::find_head(std::string_view input)
 		const bool has_return = input[end - 1] == '\r';
 		const std::string_view line = input.substr(begin, end - begin - (has_return ? 1 : 0));
 		is_sloppy_ |= !has_return || (begin == 0 && line.size() == bare_status_line_bytes);
-		if (begin == 0 && line.find("HTTP/1.") == std::string_view::npos)
+		if (begin == 0 && !line.contains("HTTP/1."))
 			return fail_with("the message is not HTTP/1");
 		if (line.empty())
 			return Step::done;

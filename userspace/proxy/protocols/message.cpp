@@ -18,7 +18,7 @@ char lower_letter(char letter)
 	return letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter - 'A' + 'a') : letter;
 }
 
-tl::unexpected<Error> bad_target(std::string why)
+std::unexpected<Error> bad_target(std::string why)
 {
 	return fail(ErrorKind::invalid_argument, std::move(why));
 }

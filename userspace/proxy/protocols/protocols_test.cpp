@@ -159,7 +159,7 @@ TEST_CASE("an HTTP/2 request that arrives together with the client's close reach
 	bridge->receive(client_side, empty_post);
 	bridge->receive_end(client_side, End::clean);
 	CHECK(world.admitted == std::vector<std::string>{"a.test/"});
-	CHECK(world.to[server_side].bytes.find(unhex("010500000001")) != std::string::npos);
+	CHECK(world.to[server_side].bytes.contains(unhex("010500000001")));
 }
 
 TEST_CASE("first bytes are HTTP if any server may think so")

@@ -27,7 +27,7 @@ Endpoint endpoint_of(const sockaddr_in6 &socket)
 
 Result<std::unique_ptr<FallbackListener>> FallbackListener::start(const std::string &bpffs, OnReset on_reset)
 {
-	return listen_transparently(bpffs, NW_LISTENER_FALLBACK).map([&](std::vector<Fd> &&listeners) {
+	return listen_transparently(bpffs, NW_LISTENER_FALLBACK).transform([&](std::vector<Fd> &&listeners) {
 		return std::make_unique<FallbackListener>(std::move(listeners), std::move(on_reset));
 	});
 }

@@ -52,7 +52,7 @@ Result<std::vector<Fd>> listen_twice(const std::string &what,
 		    setsockopt(listener.get(), SOL_SOCKET, SO_LINGER, &reset, sizeof reset) != 0 ||
 		    (is_ipv6 && !enable(listener, SOL_IPV6, IPV6_V6ONLY)) ||
 		    !bind_socket(listener, is_ipv6) || listen(listener.get(), backlog_count) != 0)
-			return tl::unexpected(system_error("listen", what, errno));
+			return std::unexpected(system_error("listen", what, errno));
 		listeners.push_back(std::move(listener));
 	}
 	return listeners;
@@ -71,7 +71,7 @@ Result<std::vector<Fd>> listen_transparently(const std::string &bpffs, nw_listen
 	for (std::uint32_t key = slot; const Fd &listener : listeners) {
 		const auto value = static_cast<std::uint64_t>(listener.get());
 		if (bpf_map_update_elem(map.fd(), &key, &value, BPF_ANY) != 0)
-			return tl::unexpected(system_error("write", bpffs + "/proxy_listeners", errno));
+			return std::unexpected(system_error("write", bpffs + "/proxy_listeners", errno));
 		key++;
 	}
 	return listeners;

@@ -66,9 +66,8 @@ Result<std::vector<RoutingRule>> list_rules(std::uint8_t family)
 			found.push_back({std::string(rule.text(FRA_IIFNAME)),
 					 rule.get<std::uint8_t>(FRA_IP_PROTO).value_or(0)});
 	};
-	return netlink::ask({RTM_GETRULE, NLM_F_DUMP, fib_rule_hdr{.family = family}}, parse).map([&](int) {
-		return found;
-	});
+	return netlink::ask({RTM_GETRULE, NLM_F_DUMP, fib_rule_hdr{.family = family}}, parse)
+		.transform([&](int) { return found; });
 }
 
 Result<> route_family(std::uint8_t family, std::span<const std::string> interfaces)
@@ -92,7 +91,7 @@ Result<> route_family(std::uint8_t family, std::span<const std::string> interfac
 	for (const RoutingRule &rule : wanted)
 		if (changed && std::ranges::count(present, rule) == 0)
 			changed = change_rule(family, rule, true);
-	return changed.map([](bool) {});
+	return changed.transform([](bool) {});
 }
 
 } // namespace

@@ -73,7 +73,7 @@ Steering::Steering(std::string bpffs, Map config) : bpffs_(std::move(bpffs)), co
 Result<Steering> Steering::open(const std::string &bpffs, std::span<const std::uint16_t> http_ports,
 				bool answers_forbidden)
 {
-	return Map::open(bpffs + "/proxy_config", sizeof(nw_proxy_config)).map([&](Map &&map) {
+	return Map::open(bpffs + "/proxy_config", sizeof(nw_proxy_config)).transform([&](Map &&map) {
 		for (std::size_t i = 0; i < NW_HTTP_PORT_LIMIT; i++)
 			map.as<nw_proxy_config>()->http_port_be[i] =
 				i < http_ports.size() ? htons(http_ports[i]) : 0;

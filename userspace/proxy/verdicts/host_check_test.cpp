@@ -29,8 +29,7 @@ struct Web {
 
 	[[nodiscard]] bool is_denied()
 	{
-		return peers.client_says(request("bad.test")).at_server().find("bad.test") ==
-			       std::string::npos &&
+		return !peers.client_says(request("bad.test")).at_server().contains("bad.test") &&
 		       peers.are_reset();
 	}
 };
@@ -129,7 +128,7 @@ TEST_CASE("no segmentation or retransmission delivers a denied Host, or damages 
 			REQUIRE((each.payload.empty() ||
 				 received.substr(each.sequence() - peers.client_first, each.payload.size()) ==
 					 each.payload));
-		REQUIRE(received.substr(0, received.find('?')).find("bad.test\r") == std::string::npos);
+		REQUIRE(!received.substr(0, received.find('?')).contains("bad.test\r"));
 		REQUIRE((seed % 3 != 0 || received == allowed));
 	}
 }

@@ -141,7 +141,7 @@ TEST_CASE("random uploads give the same verdicts and bytes, whole and split")
 		}
 		// What has arrived in order ends before the denied host is complete.
 		const std::string arrived = whole.peers.at_server();
-		REQUIRE(arrived.substr(0, arrived.find('?')).find("bad.test\r") == std::string::npos);
+		REQUIRE(!arrived.substr(0, arrived.find('?')).contains("bad.test\r"));
 	}
 	CHECK(whole_count > 300);
 }

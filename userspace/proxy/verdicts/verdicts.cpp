@@ -134,13 +134,13 @@ Result<Fd> VerdictServer::listen(const std::string &run_directory)
 	const std::string path = run_directory + "/" + std::string(dataplane::verdict_socket_name);
 	sockaddr_un address{.sun_family = AF_UNIX};
 	if (path.size() >= sizeof address.sun_path)
-		return tl::unexpected(system_error("listen on", path, ENAMETOOLONG));
+		return std::unexpected(system_error("listen on", path, ENAMETOOLONG));
 	path.copy(address.sun_path, path.size());
 	unlink(path.c_str());
 	Fd fd(socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
 	if (!fd || bind(fd.get(), reinterpret_cast<const sockaddr *>(&address), sizeof address) != 0 ||
 	    chmod(path.c_str(), 0600) != 0 || ::listen(fd.get(), backlog_count) != 0)
-		return tl::unexpected(system_error("listen on", path, errno));
+		return std::unexpected(system_error("listen on", path, errno));
 	return fd;
 }
 

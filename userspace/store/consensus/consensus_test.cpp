@@ -122,7 +122,7 @@ public:
 		engine.reset();
 		auto opened = open_engine(options, memory);
 		if (!opened)
-			return tl::unexpected(opened.error());
+			return std::unexpected(opened.error());
 		engine = std::move(*opened);
 		options.fresh = false;
 		return {};

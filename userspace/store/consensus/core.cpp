@@ -154,7 +154,7 @@ Result<Core> Core::create(const CoreOptions &options, CoreStorage &storage)
 {
 	const auto seed = draw_seed();
 	if (!seed)
-		return tl::unexpected(seed.error());
+		return std::unexpected(seed.error());
 	const nw_raft_options translated = {
 		.id = options.self,
 		.seed = *seed,

@@ -140,7 +140,7 @@ Result<> Driver::State::start()
 				  .applied = machine.applied_index()},
 				 *this);
 	if (!made)
-		return tl::unexpected(made.error());
+		return std::unexpected(made.error());
 	core.emplace(std::move(*made));
 	return {};
 }
@@ -243,7 +243,7 @@ Result<> Driver::State::apply_commands(std::span<const LogEntry> entries)
 	}
 	const auto outcomes = machine.apply(commands);
 	if (!outcomes)
-		return tl::unexpected(outcomes.error());
+		return std::unexpected(outcomes.error());
 	for (std::size_t i = 0; i < entries.size(); i++)
 		if (entries[i].data.size() >= proposal_id_bytes)
 			outlet.on_applied(proposal_id_of(entries[i].data), (*outcomes)[i]);
@@ -259,12 +259,12 @@ Result<> Driver::State::apply_configuration(const LogEntry &entry)
 			return written;
 	const auto configuration = core->apply_change(entry);
 	if (!configuration && configuration.error().kind != ErrorKind::conflict)
-		return tl::unexpected(configuration.error());
+		return std::unexpected(configuration.error());
 	// A change that does not fit changes nothing, on no node.
 	const Entry change{entry.index, entry.term, {}, configuration ? &*configuration : nullptr};
 	const auto outcome = machine.apply({&change, 1});
 	if (!outcome)
-		return tl::unexpected(outcome.error());
+		return std::unexpected(outcome.error());
 	return {};
 }
 
@@ -378,21 +378,21 @@ Result<std::unique_ptr<Driver>> Driver::open(const DriverOptions &options, State
 		applied = {1, 1}; // StateMachine::bootstrap
 	auto log = LogFile::open(options.files, applied);
 	if (!log)
-		return tl::unexpected(log.error());
+		return std::unexpected(log.error());
 	if (const Configuration alone{.voters = {log->self()}};
 	    (begins || options.files.adopt) && machine.configuration() != alone)
 		if (auto made = machine.bootstrap(alone); !made)
-			return tl::unexpected(made.error());
+			return std::unexpected(made.error());
 	// Not only when the log was created just now: that start may have ended right after.
 	if (options.files.fresh)
 		if (auto durable = machine.make_durable(); !durable)
-			return tl::unexpected(durable.error());
+			return std::unexpected(durable.error());
 	auto state = std::make_unique<State>(options, machine, outlet, std::move(*log));
 	if (auto started = state->start(); !started)
-		return tl::unexpected(started.error());
+		return std::unexpected(started.error());
 	std::unique_ptr<Driver> driver(new Driver(std::move(state)));
 	if (auto settled = driver->settle(); !settled)
-		return tl::unexpected(settled.error());
+		return std::unexpected(settled.error());
 	return driver;
 }
 
@@ -516,7 +516,7 @@ Result<> Driver::settle()
 	}
 	state.arriving.clear();
 	if (state.failure)
-		return tl::unexpected(*state.failure);
+		return std::unexpected(*state.failure);
 	return {};
 }
 

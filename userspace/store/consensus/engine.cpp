@@ -62,7 +62,7 @@ Result<> Engine::start()
 				    .election_ticks = std::max(election_ticks, 2 * heartbeat_ticks)},
 				   machine_, *this);
 	if (!opened)
-		return tl::unexpected(opened.error());
+		return std::unexpected(opened.error());
 	driver_ = std::move(*opened);
 	if (auto settled = take_office(); !settled)
 		return settled;
@@ -120,7 +120,7 @@ void Engine::answer_unfinished()
 		queued.swap(commands_);
 	}
 	for (Queued &each : queued)
-		each.done(tl::unexpected(stopping_error()));
+		each.done(std::unexpected(stopping_error()));
 	waiting_.expire(steady_clock::time_point::max(), late_error());
 }
 
@@ -184,7 +184,7 @@ Result<> Engine::perform(Turn &turn)
 	for (const Task &task : turn.tasks)
 		task(true);
 	if (task_failure_)
-		return tl::unexpected(*task_failure_);
+		return std::unexpected(*task_failure_);
 	if (has_commands())
 		driver_->expect_proposals();
 	take_messages(turn.messages);
@@ -277,7 +277,7 @@ void Engine::propose_all(std::vector<Queued> commands)
 		if (admitted)
 			waiting_.add(proposals[i].id.number, std::move(commands[i].done), until);
 		else
-			commands[i].done(tl::unexpected(admitted.error()));
+			commands[i].done(std::unexpected(admitted.error()));
 	}
 }
 
@@ -366,7 +366,7 @@ void Engine::give_up(const Error &error)
 		tasks.swap(tasks_);
 	}
 	for (Queued &each : queued)
-		each.done(tl::unexpected(failed_error()));
+		each.done(std::unexpected(failed_error()));
 	for (const Task &task : tasks)
 		task(false);
 	waiting_.expire(steady_clock::time_point::max(), failed_error());
@@ -376,7 +376,7 @@ Result<std::unique_ptr<ConsensusEngine>> open_engine(const Options &options, Sta
 {
 	auto engine = std::make_unique<Engine>(options, machine);
 	if (auto started = engine->start(); !started)
-		return tl::unexpected(started.error());
+		return std::unexpected(started.error());
 	return engine;
 }
 

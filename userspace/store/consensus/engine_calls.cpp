@@ -25,9 +25,9 @@ Error Engine::failed_error()
 Result<> Engine::admit(const std::string &command) const
 {
 	if (failed_)
-		return tl::unexpected(failed_error());
+		return std::unexpected(failed_error());
 	if (stopping_)
-		return tl::unexpected(stopping_error());
+		return std::unexpected(stopping_error());
 	if (command.size() > options_.limits.command_bytes)
 		return fail(ErrorKind::invalid_argument, text("write: the record is too large: ",
 							      command.size(), " bytes after compression, ",
@@ -55,7 +55,7 @@ void Engine::propose(std::string command, Done done)
 	if (is_first)
 		arrived_.notify_one();
 	if (!admitted)
-		done(tl::unexpected(admitted.error()));
+		done(std::unexpected(admitted.error()));
 }
 
 bool Engine::post(Task task)
@@ -75,10 +75,10 @@ Result<> Engine::call(std::function<Result<>()> task)
 	auto answer = std::make_shared<std::promise<Result<>>>();
 	auto answered = answer->get_future();
 	const bool posted = post([answer, task = std::move(task)](bool works) {
-		answer->set_value(works ? task() : tl::unexpected(failed_error()));
+		answer->set_value(works ? task() : std::unexpected(failed_error()));
 	});
 	if (!posted)
-		return tl::unexpected(stopping_error());
+		return std::unexpected(stopping_error());
 	return answered.get();
 }
 
@@ -88,7 +88,7 @@ Result<Index> Engine::read_barrier()
 	{
 		const std::lock_guard lock(mutex_);
 		if (failed_)
-			return tl::unexpected(failed_error());
+			return std::unexpected(failed_error());
 		if (is_alone_)
 			return status_->applied_index;
 	}
@@ -97,7 +97,7 @@ Result<Index> Engine::read_barrier()
 	const bool posted = post([this, answer](bool works) {
 		const auto done = [answer](Result<Index> index) { answer->set_value(std::move(index)); };
 		if (!works)
-			return done(tl::unexpected(failed_error()));
+			return done(std::unexpected(failed_error()));
 		// On a full disk nothing arrives of what others write now.
 		const bool may_wait = role_ == Role::leader || !is_full();
 		const Duration patience = may_wait ? options_.timing.answer
@@ -107,7 +107,7 @@ Result<Index> Engine::read_barrier()
 		ask_for_index(read);
 	});
 	if (!posted)
-		return tl::unexpected(stopping_error());
+		return std::unexpected(stopping_error());
 	return answered.get();
 }
 

@@ -15,7 +15,7 @@ namespace {
 constexpr std::size_t purge_rows_min = 32;
 constexpr std::uint64_t purge_bytes_max = std::uint64_t{4} << 20;
 
-tl::unexpected<Error> impossible(std::string_view why)
+std::unexpected<Error> impossible(std::string_view why)
 {
 	return fail(ErrorKind::internal, text("log: the core asked for what Raft forbids: ", why));
 }
@@ -76,7 +76,7 @@ Result<> LogFile::write(const HardState &hard, std::span<const LogEntry> entries
 				return written;
 		const auto purged = purge(entries.size());
 		if (!purged)
-			return tl::unexpected(purged.error());
+			return std::unexpected(purged.error());
 		oldest = *purged;
 		return write_meta(meta(hard, entries.empty() ? last_index() : entries.back().index));
 	});
@@ -122,7 +122,7 @@ Result<Index> LogFile::purge(std::size_t appended)
 		bytes += rows_[keep++ - oldest_].bytes;
 	if (keep != oldest_)
 		if (auto removed = remove_.bind(1, as_sql(keep)).run(); !removed)
-			return tl::unexpected(removed.error());
+			return std::unexpected(removed.error());
 	return keep;
 }
 
@@ -210,7 +210,7 @@ Result<> LogFile::read(Index from, Index until, std::uint64_t bytes_max,
 	for (Index expected = from;; expected++) {
 		const auto row = select_.step();
 		if (!row)
-			return tl::unexpected(row.error());
+			return std::unexpected(row.error());
 		if (!*row)
 			return {};
 		auto entry = entry_of(select_);

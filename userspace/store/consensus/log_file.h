@@ -108,7 +108,7 @@ private:
 	[[nodiscard]] Result<> adopt(NodeId self);
 	[[nodiscard]] Result<> load_rows(const Meta &meta);
 	[[nodiscard]] Result<> fits(Applied applied) const;
-	[[nodiscard]] tl::unexpected<Error> corrupt(std::string_view why) const;
+	[[nodiscard]] std::unexpected<Error> corrupt(std::string_view why) const;
 
 	[[nodiscard]] Result<> transact(const std::function<Result<>()> &change);
 	[[nodiscard]] Result<> allowed(const HardState &hard, std::span<const LogEntry> entries) const;

@@ -34,7 +34,7 @@ NodeId random_id()
 
 } // namespace
 
-tl::unexpected<Error> LogFile::corrupt(std::string_view why) const
+std::unexpected<Error> LogFile::corrupt(std::string_view why) const
 {
 	return fail(ErrorKind::corrupt,
 		    text("log: ", database_.path(), ": ", why,
@@ -51,7 +51,7 @@ Result<LogFile> LogFile::open(const Options &options, Applied applied)
 				    .auto_checkpoint_pages = 0};
 	const auto there = storage::exists(file);
 	if (!there)
-		return tl::unexpected(there.error());
+		return std::unexpected(there.error());
 	if (!*there && !options.fresh)
 		return fail(ErrorKind::corrupt,
 			    text("log: ", options.log_path,
@@ -59,24 +59,24 @@ Result<LogFile> LogFile::open(const Options &options, Applied applied)
 				 "put it back or restore from a backup"));
 	auto database = storage::Database::open_settled(file);
 	if (!database)
-		return tl::unexpected(database.error());
+		return std::unexpected(database.error());
 	LogFile log;
 	log.database_ = std::move(*database);
 
 	const auto version = log.database_.format("log", schema_version, schema_version);
 	if (!version)
-		return tl::unexpected(version.error());
+		return std::unexpected(version.error());
 	if (*version < 0 || (*version == 0 && !options.fresh))
 		return log.corrupt("it is empty");
 	if (*version == 0)
 		if (auto made = log.create(options.self != 0 ? options.self : random_id(), applied); !made)
-			return tl::unexpected(made.error());
+			return std::unexpected(made.error());
 	if (auto checked = log.database_.check(); !checked)
-		return tl::unexpected(checked.error());
+		return std::unexpected(checked.error());
 	if (auto prepared = log.prepare(); !prepared)
 		return log.corrupt(prepared.error().what);
 	if (auto loaded = log.load(options, applied); !loaded)
-		return tl::unexpected(loaded.error());
+		return std::unexpected(loaded.error());
 	log.wal_reserve_bytes_ = options.limits.wal_reserve_bytes;
 	log.database_.reserve_wal(log.wal_reserve_bytes_);
 	return log;
@@ -121,7 +121,7 @@ Result<LogFile::Meta> LogFile::load_meta(const Options &options)
 		return corrupt(query.error().what);
 	const auto row = query->step();
 	if (!row)
-		return tl::unexpected(row.error());
+		return std::unexpected(row.error());
 	if (!*row)
 		return corrupt("the row of term and vote is missing");
 	self_ = column(*query, 0);
@@ -147,7 +147,7 @@ Result<> LogFile::load(const Options &options, Applied applied)
 {
 	auto meta = load_meta(options);
 	if (!meta)
-		return tl::unexpected(meta.error());
+		return std::unexpected(meta.error());
 	hard_ = meta->hard;
 	first_ = meta->first;
 	term_before_first_ = meta->term_before_first;
@@ -186,7 +186,7 @@ Result<> LogFile::load_rows(const Meta &meta)
 	for (;;) {
 		const auto row = select_.step();
 		if (!row)
-			return tl::unexpected(row.error());
+			return std::unexpected(row.error());
 		if (!*row)
 			break;
 		const auto entry = entry_of(select_);

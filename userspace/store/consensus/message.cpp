@@ -28,12 +28,12 @@ bool is_in(const std::vector<NodeId> &nodes, NodeId node)
 	return std::ranges::find(nodes, node) != nodes.end();
 }
 
-tl::unexpected<Error> malformed(std::string_view what)
+std::unexpected<Error> malformed(std::string_view what)
 {
 	return fail(ErrorKind::invalid_argument, text("configuration: ", what));
 }
 
-tl::unexpected<Error> refuse(const Message &message, std::string_view why)
+std::unexpected<Error> refuse(const Message &message, std::string_view why)
 {
 	return fail(ErrorKind::invalid_argument,
 		    text("message ", name(message.kind), " of ", message.from, ": ", why));

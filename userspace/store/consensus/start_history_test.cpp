@@ -59,7 +59,7 @@ TEST_CASE("a start id that the disk lacks reveals a rollback, even with the same
 	REQUIRE(pair.meet());
 
 	pair.lives = snapshot;
-	CHECK(pair.judge()->find("start 2") != std::string::npos);
+	CHECK(pair.judge()->contains("start 2"));
 	pair.start(3); // number 2 again, under another mark
 	CHECK(pair.lives.newest().number == 2);
 	CHECK_FALSE(pair.meet());
@@ -80,12 +80,12 @@ TEST_CASE("the commit index or the term reveals a restored snapshot of a running
 	pair.peer.follow(pair.node, pair.standing);
 	pair.lives = snapshot.lives;
 	pair.standing = snapshot.standing;
-	CHECK(pair.judge()->find("entry 106") != std::string::npos);
+	CHECK(pair.judge()->contains("entry 106"));
 
 	pair.standing.last_index = 106;
 	CHECK_FALSE(pair.judge());
 	pair.standing.term = 2; // a vote may be gone
-	CHECK(pair.judge()->find("term 3") != std::string::npos);
+	CHECK(pair.judge()->contains("term 3"));
 }
 
 TEST_CASE("the state of a peer that was rolled back or reports no start id is not recorded")

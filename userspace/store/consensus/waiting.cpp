@@ -52,7 +52,7 @@ void Waiting::answer_reads(Index applied)
 
 void Waiting::fail_reads_after(Index last, const Error &error)
 {
-	finish_reads([last](Index index) { return index > last; }, tl::unexpected(error));
+	finish_reads([last](Index index) { return index > last; }, std::unexpected(error));
 }
 
 std::vector<std::string> Waiting::unanswered() const
@@ -86,7 +86,7 @@ void Waiting::expire(Time now, const Error &error)
 		read = reads_.erase(read);
 	}
 	for (const Done &done : late)
-		done(tl::unexpected(error));
+		done(std::unexpected(error));
 }
 
 void Waiting::end_earlier_terms(const Error &error)
@@ -104,7 +104,7 @@ void Waiting::end_earlier_terms(const Error &error)
 		command = commands_.erase(command);
 	}
 	for (const Done &done : lost)
-		done(tl::unexpected(error));
+		done(std::unexpected(error));
 }
 
 } // namespace neuwerk::consensus

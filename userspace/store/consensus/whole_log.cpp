@@ -22,18 +22,18 @@ Result<LogEnd> apply_whole_log(const Options &options, StateMachine &machine)
 {
 	auto log = LogFile::open(options, {machine.applied_index(), machine.applied_term()});
 	if (!log)
-		return tl::unexpected(log.error());
+		return std::unexpected(log.error());
 	while (machine.applied_index() < log->last_index()) {
 		std::vector<LogEntry> logged;
 		auto read = log->read(machine.applied_index() + 1, log->last_index() + 1, read_bytes,
 				      [&](LogEntry entry) { logged.push_back(std::move(entry)); });
 		if (!read)
-			return tl::unexpected(read.error());
+			return std::unexpected(read.error());
 		std::vector<Entry> entries;
 		for (const LogEntry &entry : logged)
 			entries.push_back(entry_of(entry));
 		if (const auto applied = machine.apply(entries); !applied)
-			return tl::unexpected(applied.error());
+			return std::unexpected(applied.error());
 	}
 	return LogEnd{machine.applied_index(), machine.applied_term()};
 }

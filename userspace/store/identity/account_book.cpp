@@ -18,7 +18,7 @@ namespace {
 
 using state::Operation;
 
-tl::unexpected<Error> no_account()
+std::unexpected<Error> no_account()
 {
 	return fail(ErrorKind::not_found, "service account not found");
 }
@@ -77,7 +77,7 @@ Result<AccountBook::Room> AccountBook::room_for_account(const state::Session &se
 {
 	const auto all = list_sorted<AccountRecord>(session, records::key::accounts, account_of);
 	if (!all)
-		return tl::unexpected(all.error());
+		return std::unexpected(all.error());
 	Room room{{}, all->empty() ? 0 : all->back().sequence};
 	if (all->size() < account_limit_count)
 		return room;
@@ -94,11 +94,11 @@ Result<Account> AccountBook::create(const AccountFields &fields, state::Session 
 {
 	auto kept = normalised(fields);
 	if (!kept)
-		return tl::unexpected(std::move(kept.error()));
+		return std::unexpected(std::move(kept.error()));
 	NW_TRY(check_storable(kept->role));
 	auto room = room_for_account(session);
 	if (!room)
-		return tl::unexpected(std::move(room.error()));
+		return std::unexpected(std::move(room.error()));
 	const AccountRecord record{{crypto::random_uuid(), kept->name, kept->description,
 				    format_time(now_ms_()), session.actor(), kept->role, true},
 				   next_sequence(*room)};
@@ -106,7 +106,7 @@ Result<Account> AccountBook::create(const AccountFields &fields, state::Session 
 	room->operations.push_back(state::require(key, 0));
 	room->operations.push_back(state::put(key, to_json(record)));
 	if (auto written = session.write(std::move(room->operations)); !written)
-		return tl::unexpected(std::move(written.error()));
+		return std::unexpected(std::move(written.error()));
 	return record.account;
 }
 
@@ -115,14 +115,14 @@ Result<Account> AccountBook::update(const std::string &id, const AccountFields &
 {
 	auto kept = normalised(fields);
 	if (!kept)
-		return tl::unexpected(std::move(kept.error()));
+		return std::unexpected(std::move(kept.error()));
 	NW_TRY(check_storable(kept->role));
 	const TurnsByName::Turn turn(rewriting_, id);
 	const std::string key = account_key(id);
 	return state::optimistically(text("service account ", id), [&]() -> Result<std::optional<Account>> {
 		auto found = find<AccountRecord>(session, key, account_of);
 		if (!found)
-			return tl::unexpected(std::move(found.error()));
+			return std::unexpected(std::move(found.error()));
 		if (!*found)
 			return no_account();
 		AccountRecord record = std::move(**found);
@@ -139,10 +139,10 @@ Result<Account> AccountBook::update_by_name(const AccountFields &fields, state::
 {
 	const auto kept = normalised(fields);
 	if (!kept)
-		return tl::unexpected(kept.error());
+		return std::unexpected(kept.error());
 	const auto all = list_sorted<AccountRecord>(session, records::key::accounts, account_of);
 	if (!all)
-		return tl::unexpected(all.error());
+		return std::unexpected(all.error());
 	const AccountRecord *only = nullptr;
 	for (const auto &record : *all) {
 		if (!record.account.enabled || record.account.name != kept->name)
@@ -163,12 +163,12 @@ Result<> AccountBook::disable(const std::string &id, state::Session &session)
 	const auto pass = [&]() -> Result<std::optional<bool>> {
 		auto found = find<AccountRecord>(session, account_key(id), account_of);
 		if (!found)
-			return tl::unexpected(std::move(found.error()));
+			return std::unexpected(std::move(found.error()));
 		if (!*found)
 			return no_account();
 		auto tokens = list_sorted<TokenRecord>(session, records::key::tokens, token_of);
 		if (!tokens)
-			return tl::unexpected(std::move(tokens.error()));
+			return std::unexpected(std::move(tokens.error()));
 		std::vector<Operation> requirements, changes;
 		const auto change = [&](const std::string &key, const auto &record) {
 			requirements.push_back(state::require(key, record.revision));
@@ -188,7 +188,7 @@ Result<> AccountBook::disable(const std::string &id, state::Session &session)
 		std::ranges::move(changes, std::back_inserter(requirements));
 		const auto written = session.write(std::move(requirements));
 		if (!written && written.error().kind != ErrorKind::conflict)
-			return tl::unexpected(written.error());
+			return std::unexpected(written.error());
 		return std::nullopt;
 	};
 	return state::until_done(text("service account ", id), pass);

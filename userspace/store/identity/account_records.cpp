@@ -20,7 +20,7 @@ namespace json = boost::json;
 
 constexpr std::size_t usual_tree_bytes = 2048;
 
-tl::unexpected<Error> damaged(const state::Record &record)
+std::unexpected<Error> damaged(const state::Record &record)
 {
 	return fail(ErrorKind::corrupt,
 		    text("record ", record.key, ": damaged: it is not what this program writes"));

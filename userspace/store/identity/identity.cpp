@@ -38,7 +38,7 @@ Result<std::optional<std::int64_t>> end_of(const TokenRequest &request, std::int
 	const std::string_view ttl = trimmed(request.ttl);
 	const auto ttl_s = parse_ttl(ttl, now_s);
 	if (!ttl_s)
-		return tl::unexpected(ttl_s.error());
+		return std::unexpected(ttl_s.error());
 	if (request.eternal && !ttl.empty())
 		return fail(ErrorKind::invalid_argument, "ttl and eternal are mutually exclusive");
 	if (request.eternal)
@@ -54,7 +54,7 @@ Result<Draft> draft_of(const TokenRequest &request, const Account &account, cons
 		return fail(ErrorKind::invalid_argument, "service account disabled");
 	const auto expires_s = end_of(request, now_ms / 1000);
 	if (!expires_s)
-		return tl::unexpected(expires_s.error());
+		return std::unexpected(expires_s.error());
 	const Role role = request.role.value_or(account.role);
 	if (role > account.role)
 		return fail(ErrorKind::invalid_argument, "token role exceeds account role");
@@ -111,7 +111,7 @@ Result<std::unique_ptr<Identity>> Identity::open(state::Store &store, crypto::Se
 {
 	auto state = std::make_unique<State>(store, std::move(sealing), now_ms);
 	if (auto prepared = state->keys.prepare(); !prepared)
-		return tl::unexpected(std::move(prepared.error()));
+		return std::unexpected(std::move(prepared.error()));
 	return std::unique_ptr<Identity>(new Identity(std::move(state)));
 }
 
@@ -119,12 +119,12 @@ Result<Subject> Identity::authenticate(const Credentials &credentials)
 {
 	const auto token = presented_token(credentials);
 	if (!token)
-		return tl::unexpected(token.error());
+		return std::unexpected(token.error());
 	const auto verified = state_->verifier.verify(*token);
 	if (!verified && verified.error().cause == ErrorCause::unusable_keyset)
 		return fail(ErrorKind::unauthenticated, verified.error().what, ErrorCause::unusable_keyset);
 	if (!verified)
-		return tl::unexpected(verified.error());
+		return std::unexpected(verified.error());
 	state_->verifier.note_use(**verified);
 	const Claims &claims = (*verified)->claims;
 	return Subject{
@@ -136,7 +136,7 @@ Result<Subject> Identity::check_token(std::string_view token)
 {
 	const auto verified = state_->verifier.verify(token);
 	if (!verified)
-		return tl::unexpected(verified.error());
+		return std::unexpected(verified.error());
 	state_->verifier.note_use(**verified);
 	const Claims &claims = (*verified)->claims;
 	return Subject{claims.subject,  claims.service_account, claims.expires_s,     claims.roles,
@@ -168,7 +168,7 @@ Result<std::string> Identity::mint(const MintRequest &request)
 		return fail(ErrorKind::invalid_argument, "ttl must be positive");
 	const std::int64_t now_s = state_->now_s();
 	if (auto checked = parse_ttl(std::to_string(ttl_s), now_s); !checked)
-		return tl::unexpected(std::move(checked.error()));
+		return std::unexpected(std::move(checked.error()));
 	Claims claims;
 	claims.subject = sub;
 	claims.token_id = crypto::random_uuid();
@@ -177,7 +177,7 @@ Result<std::string> Identity::mint(const MintRequest &request)
 	claims.roles = normalised(request.roles);
 	auto made = state_->keys.sign(claims, request.kid);
 	if (!made)
-		return tl::unexpected(std::move(made.error()));
+		return std::unexpected(std::move(made.error()));
 	return std::move(made->text);
 }
 
@@ -185,7 +185,7 @@ Result<std::vector<Account>> Identity::accounts() const
 {
 	auto records = state_->book.accounts();
 	if (!records)
-		return tl::unexpected(records.error());
+		return std::unexpected(records.error());
 	std::vector<Account> out;
 	out.reserve(records->size());
 	for (auto &record : *records)
@@ -197,7 +197,7 @@ Result<Account> Identity::account(const std::string &id) const
 {
 	const auto found = state_->book.find_account(id);
 	if (!found)
-		return tl::unexpected(found.error());
+		return std::unexpected(found.error());
 	if (!*found)
 		return fail(ErrorKind::not_found, "service account not found");
 	return (*found)->account;
@@ -236,15 +236,15 @@ Result<MintedToken> Identity::mint_token(const std::string &account, const Token
 		text("service account ", account), [&]() -> Result<std::optional<MintedToken>> {
 			const auto found = state_->book.find_account(account);
 			if (!found)
-				return tl::unexpected(found.error());
+				return std::unexpected(found.error());
 			if (!*found)
 				return fail(ErrorKind::not_found, "service account not found");
 			auto draft = draft_of(request, (*found)->account, session.actor(), state_->now_ms());
 			if (!draft)
-				return tl::unexpected(std::move(draft.error()));
+				return std::unexpected(std::move(draft.error()));
 			auto made = state_->keys.sign(draft->claims, std::nullopt);
 			if (!made)
-				return tl::unexpected(std::move(made.error()));
+				return std::unexpected(std::move(made.error()));
 			draft->record.meta.kid = made->kid;
 			return state::unless_lost(state_->book.add_token(**found, draft->record, session),
 						  MintedToken{std::move(made->text), draft->record.meta});

@@ -30,7 +30,7 @@ Result<StoredKeySet> keyset_of(const Result<std::optional<state::Record>> &recor
 		return fail(ErrorKind::unavailable, "missing api auth keyset", ErrorCause::unusable_keyset);
 	auto keys = parse_keyset((*record)->value);
 	if (!keys)
-		return tl::unexpected(std::move(keys.error()));
+		return std::unexpected(std::move(keys.error()));
 	return StoredKeySet{std::move(*keys), (*record)->revision};
 }
 
@@ -55,7 +55,7 @@ Result<> KeyRing::prepare()
 {
 	const auto present = store_.get(records::key::signing_keys);
 	if (!present)
-		return tl::unexpected(present.error());
+		return std::unexpected(present.error());
 	if (!*present) {
 		KeySet keys;
 		if (auto added = rotate_to(keys, create_key(sealing_, format_time(now_ms_()))); !added)
@@ -64,11 +64,11 @@ Result<> KeyRing::prepare()
 		const auto written =
 			store_.write({{state::require(key, 0), state::put(key, to_json(keys))}, own_actor});
 		if (!written && written.error().kind != ErrorKind::conflict)
-			return tl::unexpected(written.error());
+			return std::unexpected(written.error());
 	}
 	const auto stored = load_keyset(store_);
 	if (!stored)
-		return tl::unexpected(stored.error());
+		return std::unexpected(stored.error());
 	// Tokens that exist still verify; only new ones need the private key, or a rotation.
 	const Key *active = stored->keys.find(stored->keys.active_kid);
 	if (!active->sealed_private.empty())
@@ -82,7 +82,7 @@ Result<SignedToken> KeyRing::sign(const Claims &claims, const std::optional<std:
 {
 	const auto stored = load_keyset(store_);
 	if (!stored)
-		return tl::unexpected(stored.error());
+		return std::unexpected(stored.error());
 	const Key *key = stored->keys.find(kid.value_or(stored->keys.active_kid));
 	if (!key)
 		return fail(ErrorKind::not_found, "signing key not found");
@@ -96,7 +96,7 @@ Result<SignedToken> KeyRing::sign(const Claims &claims, const std::optional<std:
 			    text("signing key ", key->kid, ": ", private_pkcs8.error().what));
 	auto printed = print_token(claims, key->kid, *private_pkcs8);
 	if (!printed)
-		return tl::unexpected(std::move(printed.error()));
+		return std::unexpected(std::move(printed.error()));
 	return SignedToken{std::move(*printed), key->kid};
 }
 
@@ -106,9 +106,9 @@ Result<> KeyRing::change_keyset(state::Session &session, const KeyChange &change
 	const auto attempt = [&]() -> Result<std::optional<bool>> {
 		auto stored = load_keyset(session);
 		if (!stored)
-			return tl::unexpected(std::move(stored.error()));
+			return std::unexpected(std::move(stored.error()));
 		if (Result<> changed = change(stored->keys); !changed)
-			return tl::unexpected(std::move(changed.error()));
+			return std::unexpected(std::move(changed.error()));
 		return state::unless_lost(session.write({state::require(key, stored->revision),
 							 state::put(key, to_json(stored->keys))}),
 					  true);
@@ -120,7 +120,7 @@ Result<std::vector<KeyInfo>> KeyRing::keys() const
 {
 	const auto stored = load_keyset(store_);
 	if (!stored)
-		return tl::unexpected(stored.error());
+		return std::unexpected(stored.error());
 	std::vector<KeyInfo> out;
 	for (const auto &key : stored->keys.keys)
 		out.push_back(info_of(key, stored->keys));
@@ -132,7 +132,7 @@ Result<KeyInfo> KeyRing::rotate(state::Session &session)
 	const Key key = create_key(sealing_, format_time(now_ms_()));
 	const auto rotated = change_keyset(session, [&](KeySet &keys) { return rotate_to(keys, key); });
 	if (!rotated)
-		return tl::unexpected(rotated.error());
+		return std::unexpected(rotated.error());
 	return KeyInfo{key.kid, key.public_key, key.created_at, true, true};
 }
 

@@ -18,7 +18,7 @@ namespace json = boost::json;
 
 constexpr std::size_t public_key_bytes = 32;
 
-tl::unexpected<Error> damaged(std::string_view why)
+std::unexpected<Error> damaged(std::string_view why)
 {
 	return fail(ErrorKind::corrupt, text("api auth keyset: ", why), ErrorCause::unusable_keyset);
 }
@@ -65,7 +65,7 @@ Result<Key> read_key(const json::value &value, ReadPrivate read_private, const c
 	if (const auto *sealed = member(object, "private_key")) {
 		auto envelope = read_private(*sealed, sealing);
 		if (!envelope)
-			return tl::unexpected(std::move(envelope.error()));
+			return std::unexpected(std::move(envelope.error()));
 		key.sealed_private = std::move(*envelope);
 	}
 	return key;
@@ -85,7 +85,7 @@ Result<KeySet> read_keyset(std::string_view text_of_set, ReadPrivate read_privat
 	for (const auto &value : list->get_array()) {
 		auto key = read_key(value, read_private, sealing);
 		if (!key)
-			return tl::unexpected(std::move(key.error()));
+			return std::unexpected(std::move(key.error()));
 		if (keys.find(key->kid))
 			return damaged(text("key ", key->kid, " appears twice"));
 		keys.keys.push_back(std::move(*key));

@@ -22,13 +22,13 @@ template <typename Record, typename Source, typename Read>
 {
 	auto records = source.list(prefix);
 	if (!records)
-		return tl::unexpected(std::move(records.error()));
+		return std::unexpected(std::move(records.error()));
 	std::vector<Record> out;
 	out.reserve(records->size());
 	for (const auto &record : *records) {
 		auto one = read(record);
 		if (!one)
-			return tl::unexpected(std::move(one.error()));
+			return std::unexpected(std::move(one.error()));
 		out.push_back(std::move(*one));
 	}
 	// Sorting the positions moves each record only once.
@@ -49,12 +49,12 @@ template <typename Record, typename Source, typename Read>
 {
 	auto record = source.get(key);
 	if (!record)
-		return tl::unexpected(std::move(record.error()));
+		return std::unexpected(std::move(record.error()));
 	if (!*record)
 		return std::nullopt;
 	auto one = read(**record);
 	if (!one)
-		return tl::unexpected(std::move(one.error()));
+		return std::unexpected(std::move(one.error()));
 	return std::move(*one);
 }
 

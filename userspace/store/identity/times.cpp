@@ -33,7 +33,7 @@ std::int64_t seconds_of_unit(char unit)
 	}
 }
 
-tl::unexpected<Error> invalid(std::string_view text)
+std::unexpected<Error> invalid(std::string_view text)
 {
 	return fail(ErrorKind::invalid_argument,
 		    text.size() > echo_limit_bytes

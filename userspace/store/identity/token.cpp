@@ -16,7 +16,7 @@ namespace json = boost::json;
 constexpr std::string_view algorithm = "EdDSA";
 constexpr std::string_view issuer = "neuwerk-api"; // and audience
 
-tl::unexpected<Error> refuse(std::string_view what)
+std::unexpected<Error> refuse(std::string_view what)
 {
 	return fail(ErrorKind::unauthenticated, std::string(what));
 }
@@ -160,7 +160,7 @@ Result<std::string> print_token(const Claims &claims, std::string_view kid, std:
 					     crypto::to_base64url(json::serialize(body)));
 	const auto signature = crypto::sign(private_pkcs8, signed_part);
 	if (!signature)
-		return tl::unexpected(signature.error());
+		return std::unexpected(signature.error());
 	return text(signed_part, '.', crypto::to_base64url(*signature));
 }
 

@@ -20,7 +20,7 @@ Result<std::optional<std::int64_t>> AccountBook::last_used_s(std::string_view to
 {
 	const auto record = store_.get(use_key(token));
 	if (!record)
-		return tl::unexpected(record.error());
+		return std::unexpected(record.error());
 	const auto use = *record ? use_of(**record) : std::nullopt;
 	return use ? std::optional(use->at_s) : std::nullopt;
 }
@@ -29,14 +29,14 @@ Result<std::vector<TokenMeta>> AccountBook::tokens(std::string_view account) con
 {
 	const auto records = list_sorted<TokenRecord>(store_, records::key::tokens, token_of);
 	if (!records)
-		return tl::unexpected(records.error());
+		return std::unexpected(records.error());
 	std::vector<TokenMeta> out;
 	for (const auto &record : *records) {
 		if (record.meta.service_account_id != account)
 			continue;
 		const auto used_s = last_used_s(record.meta.id);
 		if (!used_s)
-			return tl::unexpected(used_s.error());
+			return std::unexpected(used_s.error());
 		out.push_back(record.meta);
 		if (*used_s)
 			out.back().last_used_at = format_time_s(**used_s);
@@ -48,7 +48,7 @@ Result<AccountBook::Room> AccountBook::room_for_token(const state::Session &sess
 {
 	const auto all = list_sorted<TokenRecord>(session, records::key::tokens, token_of);
 	if (!all)
-		return tl::unexpected(all.error());
+		return std::unexpected(all.error());
 	Room room{{}, all->empty() ? 0 : all->back().sequence};
 	if (all->size() < token_limit_count)
 		return room;
@@ -73,7 +73,7 @@ Result<state::Index> AccountBook::add_token(const AccountRecord &account, TokenR
 	NW_TRY(check_storable(token.meta.role));
 	auto room = room_for_token(session);
 	if (!room)
-		return tl::unexpected(std::move(room.error()));
+		return std::unexpected(std::move(room.error()));
 	token.sequence = next_sequence(*room);
 	const std::string key = token_key(token.meta.id);
 	room->operations.push_back(state::require(account_key(account.account.id), account.revision));
@@ -88,7 +88,7 @@ Result<> AccountBook::revoke(const std::string &account, const std::string &toke
 	const auto revoked = [&]() -> Result<std::optional<bool>> {
 		auto found = find<TokenRecord>(session, key, token_of);
 		if (!found)
-			return tl::unexpected(std::move(found.error()));
+			return std::unexpected(std::move(found.error()));
 		if (!*found)
 			return fail(ErrorKind::not_found, "token not found");
 		TokenRecord record = std::move(**found);

@@ -10,7 +10,7 @@ namespace neuwerk::identity {
 
 namespace {
 
-tl::unexpected<Error> refuse(std::string_view what)
+std::unexpected<Error> refuse(std::string_view what)
 {
 	return fail(ErrorKind::unauthenticated, std::string(what));
 }
@@ -69,9 +69,9 @@ Result<VerifiedPtr> Verifier::verify(std::string_view text)
 		return fresh;
 	}
 	if (auto timely = check_times(verified->claims, now_s); !timely)
-		return tl::unexpected(std::move(timely.error()));
+		return std::unexpected(std::move(timely.error()));
 	if (auto timely = check_stored_expiry(*verified, now_s); !timely)
-		return tl::unexpected(std::move(timely.error()));
+		return std::unexpected(std::move(timely.error()));
 	return verified;
 }
 
@@ -79,22 +79,22 @@ Result<VerifiedPtr> Verifier::verify_anew(std::string_view text, std::int64_t no
 {
 	const auto stored = load_keyset(store_);
 	if (!stored)
-		return tl::unexpected(stored.error());
+		return std::unexpected(stored.error());
 	auto token = parse_token(text);
 	if (!token)
-		return tl::unexpected(std::move(token.error()));
+		return std::unexpected(std::move(token.error()));
 	if (auto checked = check_token(*token, stored->keys); !checked)
-		return tl::unexpected(std::move(checked.error()));
+		return std::unexpected(std::move(checked.error()));
 	if (auto timely = check_times(token->claims, now_s); !timely)
-		return tl::unexpected(std::move(timely.error()));
+		return std::unexpected(std::move(timely.error()));
 	auto verified = std::make_shared<Verified>();
 	verified->claims = std::move(token->claims);
 	verified->effective_roles = verified->claims.roles;
 	if (verified->claims.service_account) {
 		if (auto checked = check_service_account(*verified); !checked)
-			return tl::unexpected(std::move(checked.error()));
+			return std::unexpected(std::move(checked.error()));
 		if (auto timely = check_stored_expiry(*verified, now_s); !timely)
-			return tl::unexpected(std::move(timely.error()));
+			return std::unexpected(std::move(timely.error()));
 	}
 	return verified;
 }
@@ -112,7 +112,7 @@ Result<> Verifier::check_service_account(Verified &verified) const
 		return refuse("invalid token id");
 	const auto token = book_.find_token(*token_id);
 	if (!token)
-		return tl::unexpected(token.error());
+		return std::unexpected(token.error());
 	if (!*token)
 		return refuse("token not found");
 	const TokenMeta &meta = (*token)->meta;
@@ -122,7 +122,7 @@ Result<> Verifier::check_service_account(Verified &verified) const
 		return refuse("token revoked");
 	const auto account = book_.find_account(*account_id);
 	if (!account)
-		return tl::unexpected(account.error());
+		return std::unexpected(account.error());
 	if (!*account)
 		return refuse("service account not found");
 	if (!(*account)->account.enabled)
@@ -133,7 +133,7 @@ Result<> Verifier::check_service_account(Verified &verified) const
 		return refuse("missing jwt exp");
 	const auto used_s = book_.last_used_s(*token_id);
 	if (!used_s)
-		return tl::unexpected(used_s.error());
+		return std::unexpected(used_s.error());
 	verified.claims.token_id = *token_id;
 	verified.stored_expires_s = (*token)->expires_s;
 	verified.effective_roles = {std::string(name(meta.role))};

@@ -66,7 +66,7 @@ Result<Integration> integration_of(std::string_view key, std::string_view record
 	fields.required("token_envelope", integration.token_envelope);
 	fields.optional("token_expires_s", integration.token_expires_s);
 	if (const auto read = fields.result(); !read)
-		return tl::unexpected(damaged(key, read.error().what));
+		return std::unexpected(damaged(key, read.error().what));
 	return integration;
 }
 

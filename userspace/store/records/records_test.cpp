@@ -45,7 +45,7 @@ TEST_CASE("the manual has this table")
 {
 	std::ifstream page(NW_RECORDS_PAGE);
 	const std::string written{std::istreambuf_iterator<char>(page), {}};
-	CHECK_MESSAGE(written.find(as_markdown()) != written.npos, "docs/internals/records.md should have:\n",
+	CHECK_MESSAGE(written.contains(as_markdown()), "docs/internals/records.md should have:\n",
 		      as_markdown());
 }
 

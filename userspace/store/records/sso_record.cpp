@@ -112,7 +112,7 @@ Result<SsoProvider> sso_provider_of(std::string_view key, std::string_view recor
 	for (const auto &[name, member] : sso_lists)
 		fields.optional(name, provider.*member);
 	if (const auto read = fields.result(); !read)
-		return tl::unexpected(damaged(key, read.error().what));
+		return std::unexpected(damaged(key, read.error().what));
 	return provider;
 }
 

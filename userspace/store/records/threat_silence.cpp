@@ -18,7 +18,7 @@ namespace json = boost::json;
 
 namespace {
 
-tl::unexpected<Error> refuse(std::string what)
+std::unexpected<Error> refuse(std::string what)
 {
 	return fail(ErrorKind::invalid_argument, std::move(what));
 }
@@ -29,7 +29,7 @@ Result<> normalise_exact(Silence &silence)
 		return refuse("exact threat silence requires indicator_type");
 	std::string_view value = trimmed(silence.value);
 	if (*silence.indicator_type == "ip") {
-		const bool is_ipv6 = value.find(':') != std::string_view::npos;
+		const bool is_ipv6 = value.contains(':');
 		const auto address = is_ipv6 ? parse_address(value) : parse_ipv4(value);
 		if (!address)
 			return refuse(text("invalid ipv", is_ipv6 ? 6 : 4,
@@ -66,9 +66,9 @@ Result<json::object> tree_of(const std::optional<std::string> &list)
 	boost::system::error_code error;
 	json::value tree = json::parse(list ? std::string_view(*list) : no_silences, error);
 	if (error)
-		return tl::unexpected(damaged(key::threat_silences, error.message()));
+		return std::unexpected(damaged(key::threat_silences, error.message()));
 	if (!tree.is_object() || !tree.get_object().contains("items") || !tree.at("items").is_array())
-		return tl::unexpected(damaged(key::threat_silences, "no list of items"));
+		return std::unexpected(damaged(key::threat_silences, "no list of items"));
 	return std::move(tree.get_object());
 }
 

@@ -119,7 +119,7 @@ Result<std::string> encode(const Write &write, std::int64_t leader_time_ms, std:
 	command.set_leader_time_ms(leader_time_ms);
 	for (const Operation &operation : write.operations)
 		if (auto added = add(operation, *command.add_operations()); !added)
-			return tl::unexpected(added.error());
+			return std::unexpected(added.error());
 	return command.SerializeAsString();
 }
 

@@ -13,26 +13,26 @@ Result<CopyEnd> check_copy(const std::string &path)
 {
 	const auto copy = Records::read_image(path, "");
 	if (!copy)
-		return tl::unexpected(copy.error());
+		return std::unexpected(copy.error());
 	return CopyEnd{(*copy)->applied_index(), (*copy)->applied_term()};
 }
 
 Result<CopyEnd> salvage(const std::string &store, const std::string &directory)
 {
 	if (auto made = make_private_directory(directory); !made)
-		return tl::unexpected(made.error());
+		return std::unexpected(made.error());
 	for (const char *name : {"state.db", "state.db-wal", "raft.db", "raft.db-wal"}) {
 		std::error_code failed;
 		const std::filesystem::path from = text(store, '/', name);
 		if (std::filesystem::exists(from, failed))
 			std::filesystem::copy_file(from, text(directory, '/', name), failed);
 		if (failed)
-			return tl::unexpected(system_error("copy", from.string(), failed.value()));
+			return std::unexpected(system_error("copy", from.string(), failed.value()));
 	}
 	const std::string log_path = directory + "/raft.db";
 	auto records = Records::open({.directory = directory}, true, [](const auto &) {});
 	if (!records)
-		return tl::unexpected(records.error());
+		return std::unexpected(records.error());
 	const auto end = consensus::apply_whole_log({.log_path = log_path}, **records);
 	if (!end)
 		return end;
@@ -40,9 +40,9 @@ Result<CopyEnd> salvage(const std::string &store, const std::string &directory)
 	SystemFiles files;
 	for (const char *rest : {"", "-wal", "-shm"})
 		if (auto removed = files.remove(log_path + rest); !removed)
-			return tl::unexpected(removed.error());
+			return std::unexpected(removed.error());
 	if (auto marked = Records::mark_as_copy(directory + "/state.db"); !marked)
-		return tl::unexpected(marked.error());
+		return std::unexpected(marked.error());
 	return end;
 }
 

@@ -20,17 +20,17 @@ Result<std::unique_ptr<Readers::Reader>> Readers::open() const
 {
 	auto database = storage::Database::open(file_);
 	if (!database)
-		return tl::unexpected(database.error());
+		return std::unexpected(database.error());
 	auto reader = std::make_unique<Reader>();
 	reader->database = std::move(*database);
 	constexpr std::string_view columns =
 		"SELECT key, value, unpacked_bytes, rev, mod_index, mod_ms, crc FROM kv ";
 	auto get = reader->database.prepare(text(columns, "WHERE key = ?1"));
 	if (!get)
-		return tl::unexpected(get.error());
+		return std::unexpected(get.error());
 	auto list = reader->database.prepare(text(columns, "WHERE key >= ?1 AND key < ?2 ORDER BY key"));
 	if (!list)
-		return tl::unexpected(list.error());
+		return std::unexpected(list.error());
 	reader->get = std::move(*get);
 	reader->list = std::move(*list);
 	return reader;
@@ -72,7 +72,7 @@ auto Readers::with_reader(const Query &query)
 {
 	auto reader = borrow();
 	if (!reader)
-		return decltype(query(**reader))(tl::unexpected(reader.error()));
+		return decltype(query(**reader))(std::unexpected(reader.error()));
 	auto answer = query(**reader);
 	(*reader)->get.reset(); // ends the read transaction, also after an error
 	(*reader)->list.reset();
@@ -112,12 +112,12 @@ Result<std::optional<Record>> Readers::get(std::string_view key)
 	return with_reader([this, key](Reader &reader) -> Result<std::optional<Record>> {
 		const auto row = reader.get.bind(1, key).step();
 		if (!row)
-			return tl::unexpected(row.error());
+			return std::unexpected(row.error());
 		if (!*row)
 			return std::nullopt;
 		auto record = record_of(reader.get);
 		if (!record)
-			return tl::unexpected(record.error());
+			return std::unexpected(record.error());
 		return std::optional(std::move(*record));
 	});
 }
@@ -131,12 +131,12 @@ Result<std::vector<Record>> Readers::list(std::string_view prefix)
 		for (;;) {
 			const auto row = reader.list.step();
 			if (!row)
-				return tl::unexpected(row.error());
+				return std::unexpected(row.error());
 			if (!*row)
 				return records;
 			auto record = record_of(reader.list);
 			if (!record)
-				return tl::unexpected(record.error());
+				return std::unexpected(record.error());
 			records.push_back(std::move(*record));
 		}
 	});

@@ -46,14 +46,14 @@ Result<std::vector<Result<Index>>> Records::apply(std::span<const consensus::Ent
 	std::vector<Result<Index>> outcomes;
 	std::vector<std::vector<Change>> changes(entries.size());
 	if (auto begun = database_.begin(); !begun)
-		return tl::unexpected(begun.error());
+		return std::unexpected(begun.error());
 	Result<> done;
 	for (std::size_t i = 0; done && i < entries.size(); i++) {
 		auto outcome = apply_entry(entries[i], changes[i]);
 		if (outcome)
 			outcomes.push_back(std::move(*outcome));
 		else
-			done = tl::unexpected(outcome.error());
+			done = std::unexpected(outcome.error());
 	}
 	if (done)
 		done = write_applied();
@@ -62,7 +62,7 @@ Result<std::vector<Result<Index>>> Records::apply(std::span<const consensus::Ent
 	if (!done) {
 		database_.rollback();
 		recent_.clear();
-		return tl::unexpected(done.error());
+		return std::unexpected(done.error());
 	}
 	recent_.publish();
 	publish();
@@ -93,8 +93,8 @@ Result<Result<Index>> Records::apply_entry(const consensus::Entry &entry, std::v
 	time_ms_ = std::max(time_ms_, command.leader_time_ms());
 	auto outcome = perform(command, entry.index, changes);
 	if (!outcome)
-		return tl::unexpected(outcome.error());
-	return outcome->map([&entry] { return entry.index; });
+		return std::unexpected(outcome.error());
+	return outcome->transform([&entry] { return entry.index; });
 }
 
 Result<Result<>> Records::perform(const v1::StateCommand &command, Index index, std::vector<Change> &changes)
@@ -107,7 +107,7 @@ Result<Result<>> Records::perform(const v1::StateCommand &command, Index index, 
 	// Nothing below can be refused: the command happens as a whole.
 	for (const v1::StateOperation &operation : command.operations())
 		if (auto changed = change(operation, index, changes); !changed)
-			return tl::unexpected(changed.error());
+			return std::unexpected(changed.error());
 	return Result<>();
 }
 
@@ -117,9 +117,9 @@ Result<Result<>> Records::check(const v1::StateOperation &operation)
 		return Result<>();
 	const auto old = look_up(operation.require().key());
 	if (!old)
-		return tl::unexpected(old.error());
+		return std::unexpected(old.error());
 	if (old->revision != operation.require().revision())
-		return Result<>(tl::unexpected(changed_meanwhile(
+		return Result<>(std::unexpected(changed_meanwhile(
 			operation.require().key(), operation.require().revision(), old->revision)));
 	return Result<>();
 }
@@ -157,7 +157,7 @@ Result<> Records::put(const v1::StateOperation &operation, Index index, std::vec
 	}
 	const auto old = look_up(put.key());
 	if (!old)
-		return tl::unexpected(old.error());
+		return std::unexpected(old.error());
 	const std::uint64_t revision = old->revision + 1;
 	const std::uint32_t crc =
 		record_crc(put.key(), put.value(), put.unpacked_bytes(), revision, index, time_ms_);
@@ -182,7 +182,7 @@ Result<> Records::erase(std::string_view key, Index index, std::vector<Change> &
 {
 	const auto old = look_up(key);
 	if (!old)
-		return tl::unexpected(old.error());
+		return std::unexpected(old.error());
 	if (old->revision == 0)
 		return {};
 	if (auto erased = erase_.bind(1, key).run(); !erased)
@@ -208,7 +208,7 @@ Result<> Records::collect(std::string_view prefix, std::int64_t cutoff_ms, Index
 		for (;;) {
 			const auto row = stale_.step();
 			if (!row)
-				return tl::unexpected(row.error());
+				return std::unexpected(row.error());
 			if (!*row)
 				break;
 			keys.emplace_back(stale_.bytes(0));
@@ -224,7 +224,7 @@ Result<Records::Old> Records::look_up(std::string_view key)
 {
 	const auto row = look_up_.bind(1, key).step();
 	if (!row)
-		return tl::unexpected(row.error());
+		return std::unexpected(row.error());
 	if (!*row)
 		return Old{};
 	const Old old{static_cast<std::uint64_t>(look_up_.integer(0)),

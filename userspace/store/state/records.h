@@ -88,7 +88,7 @@ private:
 	[[nodiscard]] Result<> load();
 	[[nodiscard]] Result<> load_applied();
 	[[nodiscard]] Result<> verify_records();
-	[[nodiscard]] tl::unexpected<Error> corrupt(std::string_view why) const;
+	[[nodiscard]] std::unexpected<Error> corrupt(std::string_view why) const;
 
 	// The outer Result is storage's, the inner one the command's.
 	[[nodiscard]] Result<Result<Index>> apply_entry(const consensus::Entry &entry,

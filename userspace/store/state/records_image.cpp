@@ -62,18 +62,18 @@ consensus::Image image_of(const Records &copy, const std::string &path)
 Result<consensus::Image> Records::make_image(const std::string &path)
 {
 	if (auto room = vfs_.empty() ? has_room_for_image(database_.path()) : Result<>{}; !room)
-		return tl::unexpected(room.error());
+		return std::unexpected(room.error());
 	auto reader = storage::Database::open({.path = database_.path(), .vfs = vfs_, .read_only = true});
 	if (!reader)
-		return tl::unexpected(reader.error());
+		return std::unexpected(reader.error());
 	if (auto copied = reader->backup_to(path); !copied)
-		return tl::unexpected(copied.error());
+		return std::unexpected(copied.error());
 	const auto copy = read_image(path, vfs_);
 	if (!copy)
-		return tl::unexpected(copy.error());
+		return std::unexpected(copy.error());
 	const auto bytes = (*copy)->database_.content();
 	if (!bytes)
-		return tl::unexpected(bytes.error());
+		return std::unexpected(bytes.error());
 	consensus::Image image = image_of(**copy, path);
 	image.sha256 = crypto::sha256(*bytes);
 	image.bytes = bytes->size();
@@ -84,7 +84,7 @@ Result<consensus::Image> Records::examine(const std::string &image_path) const
 {
 	const auto copy = read_image(image_path, vfs_);
 	if (!copy)
-		return tl::unexpected(copy.error());
+		return std::unexpected(copy.error());
 	return image_of(**copy, image_path);
 }
 
@@ -92,11 +92,11 @@ Result<std::unique_ptr<Records>> Records::read_image(const std::string &path, co
 {
 	auto database = storage::Database::open({.path = path, .vfs = vfs, .read_only = true});
 	if (!database)
-		return tl::unexpected(database.error());
+		return std::unexpected(database.error());
 	auto image = std::make_unique<Records>();
 	image->database_ = std::move(*database);
 	if (auto loaded = image->load(); !loaded)
-		return tl::unexpected(loaded.error());
+		return std::unexpected(loaded.error());
 	return image;
 }
 
@@ -105,29 +105,29 @@ Result<std::vector<Change>> Records::differences(Index index)
 	std::vector<Change> changes;
 	auto erased = database_.prepare(erased_rows);
 	if (!erased)
-		return tl::unexpected(erased.error());
+		return std::unexpected(erased.error());
 	for (;;) {
 		const auto row = erased->step();
 		if (!row)
-			return tl::unexpected(row.error());
+			return std::unexpected(row.error());
 		if (!*row)
 			break;
 		changes.push_back({std::string(erased->bytes(0)), std::nullopt, index});
 	}
 	auto changed = database_.prepare(changed_rows);
 	if (!changed)
-		return tl::unexpected(changed.error());
+		return std::unexpected(changed.error());
 	for (;;) {
 		const auto row = changed->step();
 		if (!row)
-			return tl::unexpected(row.error());
+			return std::unexpected(row.error());
 		if (!*row)
 			return changes;
 		std::string value(changed->bytes(1));
 		if (const auto unpacked = static_cast<std::uint64_t>(changed->integer(2)); unpacked != 0) {
 			auto plain = zstd::decompress(value, unpacked);
 			if (!plain)
-				return tl::unexpected(plain.error());
+				return std::unexpected(plain.error());
 			value = std::move(*plain);
 		}
 		changes.push_back({std::string(changed->bytes(0)), std::move(value), index});
@@ -138,14 +138,14 @@ Result<> Records::install(const std::string &image_path)
 {
 	const auto read = read_image(image_path, vfs_);
 	if (!read)
-		return tl::unexpected(read.error());
+		return std::unexpected(read.error());
 	Records &image = **read;
 	if (auto attached = database_.execute(text("ATTACH ", quoted_for_sql(image_path), " AS image"));
 	    !attached)
 		return attached;
 	auto changes = differences(image.applied_);
 	if (!changes)
-		return tl::unexpected(changes.error());
+		return std::unexpected(changes.error());
 	recent_.clear();
 	applied_ = image.applied_;
 	term_ = image.term_;

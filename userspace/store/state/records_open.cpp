@@ -31,7 +31,7 @@ std::uint64_t column(const storage::Statement &row, int number)
 
 } // namespace
 
-tl::unexpected<Error> Records::corrupt(std::string_view why) const
+std::unexpected<Error> Records::corrupt(std::string_view why) const
 {
 	return fail(ErrorKind::corrupt, text("state: ", database_.path(), ": ", why,
 					     "; the file is damaged: restore from a backup"));
@@ -46,14 +46,14 @@ Result<std::unique_ptr<Records>> Records::open(const Options &options, bool log_
 				    .auto_checkpoint_pages = 0};
 	const auto there = storage::exists(file);
 	if (!there)
-		return tl::unexpected(there.error());
+		return std::unexpected(there.error());
 	if (!*there && log_exists)
 		return fail(ErrorKind::corrupt, text("state: ", file.path,
 						     ": the file is missing beside a raft.db: put it back or "
 						     "restore from a backup"));
 	auto database = storage::Database::open_settled(file);
 	if (!database)
-		return tl::unexpected(database.error());
+		return std::unexpected(database.error());
 	auto records = std::make_unique<Records>();
 	records->database_ = std::move(*database);
 	records->committed_ = std::move(committed);
@@ -64,18 +64,18 @@ Result<std::unique_ptr<Records>> Records::open(const Options &options, bool log_
 
 	const auto version = records->database_.format("state", schema_version, schema_version);
 	if (!version)
-		return tl::unexpected(version.error());
+		return std::unexpected(version.error());
 	if (*version < 0 || (*version == 0 && log_exists))
 		return records->corrupt("it is empty");
 	// Durable before there is a raft.db: from then on, an absent state.db means damage.
 	if (*version == 0)
 		if (auto created = records->create(); !created)
-			return tl::unexpected(created.error());
+			return std::unexpected(created.error());
 	if (auto loaded = records->load(); !loaded)
-		return tl::unexpected(loaded.error());
+		return std::unexpected(loaded.error());
 	if (options.synced)
 		if (auto set = records->database_.set_durability(storage::Durability::checkpoints); !set)
-			return tl::unexpected(set.error());
+			return std::unexpected(set.error());
 	records->database_.reserve_wal(options.limits.wal_reserve_bytes);
 	records->publish();
 	return records;
@@ -141,7 +141,7 @@ Result<> Records::load_applied()
 		return corrupt(query.error().what);
 	const auto row = query->step();
 	if (!row)
-		return tl::unexpected(row.error());
+		return std::unexpected(row.error());
 	if (!*row)
 		return corrupt("the row of the applied index is missing");
 	applied_ = column(*query, 0);
@@ -172,7 +172,7 @@ Result<> Records::verify_records()
 	for (;; count++) {
 		const auto row = query->step();
 		if (!row)
-			return tl::unexpected(row.error());
+			return std::unexpected(row.error());
 		if (!*row)
 			break;
 		const std::uint32_t crc = record_crc(query->bytes(0), query->bytes(1), column(*query, 2),
@@ -241,7 +241,7 @@ Result<> Records::mark_as_copy(const std::string &path)
 {
 	auto database = storage::Database::open({.path = path});
 	if (!database)
-		return tl::unexpected(database.error());
+		return std::unexpected(database.error());
 	Records copy;
 	copy.database_ = std::move(*database);
 	auto done = copy.prepare();

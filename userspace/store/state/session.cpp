@@ -48,7 +48,7 @@ Result<Index> Transaction::write(std::vector<Operation> operations)
 			continue;
 		const auto found = NW_TRY(revision_of(operation.key));
 		if (found != operation.revision)
-			return tl::unexpected(changed_meanwhile(operation.key, operation.revision, found));
+			return std::unexpected(changed_meanwhile(operation.key, operation.revision, found));
 		if (!written_.contains(operation.key))
 			added.push_back(operation);
 	}

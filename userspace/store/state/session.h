@@ -94,7 +94,7 @@ template <typename Answer>
 		return std::optional(std::move(answer));
 	if (written.error().kind == ErrorKind::conflict)
 		return std::nullopt;
-	return tl::unexpected(written.error());
+	return std::unexpected(written.error());
 }
 
 // For attempts that return no value.
@@ -102,7 +102,7 @@ template <typename Answer>
 					 const std::function<Result<std::optional<bool>>()> &attempt)
 {
 	const auto done = optimistically(what, attempt);
-	return done ? Result<>() : tl::unexpected(done.error());
+	return done ? Result<>() : std::unexpected(done.error());
 }
 
 } // namespace neuwerk::state

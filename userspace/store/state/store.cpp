@@ -42,16 +42,16 @@ void end_process(const Error &error)
 Result<Fd> lock_directory(const std::string &directory)
 {
 	if (auto made = make_directories(directory); !made)
-		return tl::unexpected(made.error());
+		return std::unexpected(made.error());
 	Fd locked(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
 	if (!locked)
-		return tl::unexpected(system_error("open", directory, errno));
+		return std::unexpected(system_error("open", directory, errno));
 	if (flock(locked.get(), LOCK_EX | LOCK_NB) == 0)
 		return locked;
 	if (errno == EWOULDBLOCK)
 		return fail(ErrorKind::unavailable,
 			    text("store: ", directory, ": another process uses it: is neuwerkd running?"));
-	return tl::unexpected(system_error("lock", directory, errno));
+	return std::unexpected(system_error("lock", directory, errno));
 }
 
 // One thread gives, one waits. std::future would cost every write three more system calls.
@@ -119,7 +119,7 @@ Result<> Store::State::permits(std::uint32_t version) const
 		return {};
 	const auto record = get(records::key::feature_level);
 	if (!record)
-		return tl::unexpected(record.error());
+		return std::unexpected(record.error());
 	const std::uint64_t level =
 		*record ? parse_number((*record)->value, UINT32_MAX).value_or(0) : version;
 	if (version <= level)
@@ -139,7 +139,7 @@ Result<> Store::State::keep_unknown(Write &write) const
 			continue;
 		const auto before = get(operation.key);
 		if (!before)
-			return tl::unexpected(before.error());
+			return std::unexpected(before.error());
 		if (*before)
 			operation.value = records::with_unknown((*before)->value, std::move(operation.value));
 	}
@@ -156,13 +156,13 @@ Result<std::unique_ptr<Store>> Store::open(const Options &options)
 	if (options.vfs.empty()) {
 		auto taken = lock_directory(options.directory);
 		if (!taken)
-			return tl::unexpected(taken.error());
+			return std::unexpected(taken.error());
 		locked = std::move(*taken);
 	}
 	const std::string log_path = options.directory + "/raft.db";
 	const auto log_exists = storage::exists({.path = log_path, .vfs = options.vfs});
 	if (!log_exists)
-		return tl::unexpected(log_exists.error());
+		return std::unexpected(log_exists.error());
 	auto state = std::make_unique<State>();
 	state->locked = std::move(locked);
 	state->now_ms = options.now_ms ? options.now_ms : system_time_ms;
@@ -172,7 +172,7 @@ Result<std::unique_ptr<Store>> Store::open(const Options &options)
 			watchers->tell(changes);
 		});
 	if (!records)
-		return tl::unexpected(records.error());
+		return std::unexpected(records.error());
 	state->records = std::move(*records);
 	state->readers = std::make_unique<Readers>(storage::Options{
 		.path = options.directory + "/state.db", .vfs = options.vfs, .read_only = true});
@@ -193,7 +193,7 @@ Result<std::unique_ptr<Store>> Store::open(const Options &options)
 	auto engine = options.open_engine ? options.open_engine(engine_options, *state->records)
 					  : consensus::open_engine(engine_options, *state->records);
 	if (!engine)
-		return tl::unexpected(engine.error());
+		return std::unexpected(engine.error());
 	state->engine = std::move(*engine);
 	return std::unique_ptr<Store>(new Store(std::move(state)));
 }
@@ -213,7 +213,7 @@ Result<Index> Store::write(Write write)
 void Store::write(Write write, consensus::Done done)
 {
 	if (auto kept = state_->keep_unknown(write); !kept)
-		return done(tl::unexpected(kept.error()));
+		return done(std::unexpected(kept.error()));
 	const std::shared_lock lock(state_->interceptor_mutex);
 	if (state_->interceptor)
 		return state_->interceptor(std::move(write), std::move(done));
@@ -242,10 +242,10 @@ void Store::State::propose(const Write &write, std::size_t limit_count, consensu
 {
 	const std::uint32_t version = version_of(write);
 	if (auto permitted = permits(version); !permitted)
-		return done(tl::unexpected(permitted.error()));
+		return done(std::unexpected(permitted.error()));
 	auto command = encode(write, now_ms(), version, limit_count);
 	if (!command)
-		return done(tl::unexpected(command.error()));
+		return done(std::unexpected(command.error()));
 	engine->propose(std::move(*command), std::move(done));
 }
 

@@ -27,7 +27,7 @@ public:
 		options.open_engine = [this](const consensus::Options &, consensus::StateMachine &records)
 			-> Result<std::unique_ptr<consensus::ConsensusEngine>> {
 			if (auto begun = records.bootstrap({.voters = {1, 2}}); !begun)
-				return tl::unexpected(begun.error());
+				return std::unexpected(begun.error());
 			members_.push_back(&records);
 			return std::make_unique<Engine>(*this, records);
 		};
@@ -91,7 +91,7 @@ private:
 			const consensus::Entry entry{member->applied_index() + 1, 1, command};
 			const auto outcomes = member->apply({&entry, 1});
 			if (!outcomes)
-				return tl::unexpected(outcomes.error());
+				return std::unexpected(outcomes.error());
 			outcome = outcomes->front();
 		}
 		return outcome;

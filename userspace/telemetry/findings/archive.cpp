@@ -48,7 +48,7 @@ Result<std::string> tar_gz(const std::vector<ArchiveEntry> &entries, std::int64_
 	    archive_write_add_filter_gzip(raw) != ARCHIVE_OK ||
 	    archive_write_set_bytes_in_last_block(raw, 1) != ARCHIVE_OK ||
 	    archive_write_open(raw, &out, nullptr, append, nullptr) != ARCHIVE_OK)
-		return tl::unexpected(failure(raw, "begin"));
+		return std::unexpected(failure(raw, "begin"));
 	for (const ArchiveEntry &entry : entries) {
 		const std::unique_ptr<archive_entry, FreeEntry> head(archive_entry_new());
 		archive_entry_set_pathname(head.get(), entry.path.c_str());
@@ -59,10 +59,10 @@ Result<std::string> tar_gz(const std::vector<ArchiveEntry> &entries, std::int64_
 		if (archive_write_header(raw, head.get()) != ARCHIVE_OK ||
 		    archive_write_data(raw, entry.content.data(), entry.content.size()) !=
 			    static_cast<la_ssize_t>(entry.content.size()))
-			return tl::unexpected(failure(raw, entry.path));
+			return std::unexpected(failure(raw, entry.path));
 	}
 	if (archive_write_close(raw) != ARCHIVE_OK)
-		return tl::unexpected(failure(raw, "end"));
+		return std::unexpected(failure(raw, "end"));
 	return out;
 }
 

@@ -111,11 +111,11 @@ Result<AuditStore> AuditStore::open(const std::string &path, std::uint64_t limit
 	auto database =
 		storage::Database::open({.path = path, .durability = storage::Durability::checkpoints});
 	if (!database)
-		return tl::unexpected(database.error());
+		return std::unexpected(database.error());
 	AuditStore store(std::move(*database), limit_bytes);
 	const auto version = store.number("PRAGMA user_version");
 	if (!version)
-		return tl::unexpected(version.error());
+		return std::unexpected(version.error());
 	if (*version > schema_version)
 		return fail(ErrorKind::conflict, text(path, ": written by a newer version (schema ", *version,
 						      ", this one knows ", schema_version, ")"));
@@ -126,11 +126,11 @@ Result<AuditStore> AuditStore::open(const std::string &path, std::uint64_t limit
 		if (made)
 			made = store.database_.commit();
 		if (!made)
-			return tl::unexpected(made.error());
+			return std::unexpected(made.error());
 	}
 	const auto used = store.number("SELECT coalesce(sum(length(CAST(item AS BLOB))), 0) FROM findings");
 	if (!used)
-		return tl::unexpected(used.error());
+		return std::unexpected(used.error());
 	store.used_bytes_ = static_cast<std::uint64_t>(*used);
 	return store;
 }
@@ -162,7 +162,7 @@ Result<> AuditStore::write_all(const std::vector<Finding> &findings, const std::
 	auto forget_hits = database_.prepare("DELETE FROM hits WHERE hour < ?1");
 	for (const auto *statement : {&get_finding, &put_finding, &add_hits, &forget_hits})
 		if (!*statement)
-			return tl::unexpected(statement->error());
+			return std::unexpected(statement->error());
 	for (const Finding &finding : findings)
 		if (auto done = put(*get_finding, *put_finding, finding); !done)
 			return done;
@@ -184,14 +184,14 @@ Result<> AuditStore::put(storage::Statement &get, storage::Statement &put, const
 	get.bind_text(1, key);
 	const auto known = get.step();
 	if (!known)
-		return tl::unexpected(known.error());
+		return std::unexpected(known.error());
 	if (*known) {
 		const std::string_view item = get.bytes(0);
 		used_bytes_ -= item.size();
 		auto before = finding_of_json(item);
 		get.reset();
 		if (!before)
-			return tl::unexpected(before.error());
+			return std::unexpected(before.error());
 		whole = std::move(*before);
 		merge(whole, finding);
 	}
@@ -217,13 +217,13 @@ Result<> AuditStore::evict()
 					"ORDER BY last_seen, count, key");
 	auto erase = database_.prepare("DELETE FROM findings WHERE key = ?1");
 	if (!oldest || !erase)
-		return tl::unexpected(!oldest ? oldest.error() : erase.error());
+		return std::unexpected(!oldest ? oldest.error() : erase.error());
 	std::vector<std::string>
 		keys; // One query finds all, because each query sorts the findings of a second.
 	while (used_bytes_ > limit_bytes_) {
 		const auto found = oldest->step();
 		if (!found)
-			return tl::unexpected(found.error());
+			return std::unexpected(found.error());
 		if (!*found)
 			break;
 		keys.emplace_back(oldest->bytes(0));
@@ -242,7 +242,7 @@ Result<std::vector<Finding>> AuditStore::findings(const FindingQuery &query)
 {
 	auto statement = database_.prepare(query_findings);
 	if (!statement)
-		return tl::unexpected(statement.error());
+		return std::unexpected(statement.error());
 	const std::string policies = filter_of(query.policy_ids), types = filter_of(query.types),
 			  groups = filter_of(query.source_groups);
 	statement->bind(1, query.since_s.value_or(std::numeric_limits<std::int64_t>::min()))
@@ -254,12 +254,12 @@ Result<std::vector<Finding>> AuditStore::findings(const FindingQuery &query)
 	for (;;) {
 		const auto row = statement->step();
 		if (!row)
-			return tl::unexpected(row.error());
+			return std::unexpected(row.error());
 		if (!*row || found.size() == query.limit)
 			return found;
 		auto finding = finding_of_json(statement->bytes(0));
 		if (!finding)
-			return tl::unexpected(finding.error());
+			return std::unexpected(finding.error());
 		if (finding->count == 0) // sampled, but not counted per key: at least the sample
 			finding->count = 1;
 		if (is_wanted(*finding, query))
@@ -271,13 +271,13 @@ Result<std::vector<GroupHits>> AuditStore::hits(std::int64_t hour)
 {
 	auto statement = database_.prepare(query_hits);
 	if (!statement)
-		return tl::unexpected(statement.error());
+		return std::unexpected(statement.error());
 	statement->bind(1, hour);
 	std::vector<GroupHits> found;
 	for (;;) {
 		const auto row = statement->step();
 		if (!row)
-			return tl::unexpected(row.error());
+			return std::unexpected(row.error());
 		if (!*row)
 			return found;
 		found.push_back({.group = std::string(statement->bytes(0)),
@@ -290,7 +290,7 @@ Result<std::uint64_t> AuditStore::finding_count()
 {
 	const auto count = number("SELECT count(*) FROM findings");
 	if (!count)
-		return tl::unexpected(count.error());
+		return std::unexpected(count.error());
 	return static_cast<std::uint64_t>(*count);
 }
 
@@ -298,10 +298,10 @@ Result<std::int64_t> AuditStore::number(const char *sql)
 {
 	auto statement = database_.prepare(sql);
 	if (!statement)
-		return tl::unexpected(statement.error());
+		return std::unexpected(statement.error());
 	const auto row = statement->step();
 	if (!row)
-		return tl::unexpected(row.error());
+		return std::unexpected(row.error());
 	return *row ? statement->integer(0) : 0;
 }
 

@@ -104,7 +104,7 @@ Result<> Observer::State::set_aside(const Error &damage)
 	is_damaged = false;
 	const auto aside = storage::set_aside(path, options.now_ms());
 	if (!aside)
-		return tl::unexpected(aside.error());
+		return std::unexpected(aside.error());
 	log::warning(text(damage.what, ": set aside as ", *aside, "; findings and telemetry start empty"));
 	return {};
 }
@@ -120,13 +120,13 @@ Result<> Observer::State::ensure_store()
 	if (is_of_no_use) {
 		const auto aside = set_aside(opened.error());
 		opened = aside ? AuditStore::open(path, options.audit_limit_bytes)
-			       : tl::unexpected(aside.error());
+			       : std::unexpected(aside.error());
 	}
 	std::unique_lock lock(missing_mutex);
 	missing = opened ? "" : opened.error().what;
 	lock.unlock();
 	if (!opened)
-		return tl::unexpected(opened.error());
+		return std::unexpected(opened.error());
 	store.emplace(std::move(*opened));
 	return {};
 }

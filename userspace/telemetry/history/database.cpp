@@ -143,13 +143,13 @@ Result<Database> Database::open(const std::string &path, std::int64_t limit_byte
 						 "PRAGMA auto_vacuum = INCREMENTAL; VACUUM; BEGIN;", schema,
 						 "PRAGMA user_version = ", history_format, "; COMMIT"));
 		})
-		.map([&] { return std::move(opened); });
+		.transform([&] { return std::move(opened); });
 }
 
 Result<> Database::write(std::span<const Record> records, std::int64_t now_ms)
 {
 	auto statement = database_.prepare(upsert), erase = database_.prepare(erase_empty);
-	Result<> done = (statement ? erase : statement).map([](const auto &) {});
+	Result<> done = (statement ? erase : statement).transform([](const auto &) {});
 	const auto insert_some = [&] {
 		for (int count = 0; done && count < transaction_row_count && !records.empty();
 		     count++, records = records.subspan(1))
@@ -176,21 +176,21 @@ Result<bool> Database::expire(std::int64_t now_ms, std::int64_t age_limit_ms)
 					      now_ms - age_limit_ms, " LIMIT ", transaction_row_count,
 					      ") RETURNING 1")),
 		       [&](const auto &) { return ++count > 0; })
-		.map([&] { return count == transaction_row_count; });
+		.transform([&] { return count == transaction_row_count; });
 }
 
 Result<bool> Database::shrink(std::int64_t now_ms)
 {
 	const auto pages = database_.pragma("page_count"), free_pages = database_.pragma("freelist_count");
 	if (!pages || !free_pages)
-		return tl::unexpected((pages ? free_pages : pages).error());
+		return std::unexpected((pages ? free_pages : pages).error());
 	if (*pages <= limit_pages_)
 		return false;
 	return (*free_pages > 0
 			? database_.execute(text("PRAGMA incremental_vacuum(",
 						 std::min(*pages - limit_pages_, vacuumed_page_count), ')'))
 			: evict(database_, now_ms))
-		.map([] { return true; });
+		.transform([] { return true; });
 }
 
 Result<> Database::scan(const Scan &range, const std::function<bool(const Record &)> &visit)
@@ -220,7 +220,7 @@ Result<std::vector<Client>> Database::clients(Order order, std::size_t limit)
 				 std::string(row.bytes(4)), std::string(row.bytes(5))});
 		return true;
 	};
-	return for_each_row(std::move(statement), add).map([&] { return std::move(found); });
+	return for_each_row(std::move(statement), add).transform([&] { return std::move(found); });
 }
 
 Result<std::optional<Address>> Database::client_after(const std::optional<Address> &client)
@@ -233,7 +233,7 @@ Result<std::optional<Address>> Database::client_after(const std::optional<Addres
 		next = address_in(row.bytes(0));
 		return false;
 	};
-	return for_each_row(std::move(statement), take).map([&] { return next; });
+	return for_each_row(std::move(statement), take).transform([&] { return next; });
 }
 
 } // namespace neuwerk::history

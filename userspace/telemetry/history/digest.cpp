@@ -167,14 +167,14 @@ Result<std::optional<Digest>> read_digest(Database &database, const Filter &peri
 		.and_then([&](const auto &) {
 			return database.scan({{}, 0, {period.since_ms}}, note_older);
 		})
-		.map([&] { return std::optional(std::move(digest)); });
+		.transform([&] { return std::optional(std::move(digest)); });
 }
 
 Result<boost::json::array> digest(Database &database, const Filter &period, std::string_view resume,
 				  const Clock &clock)
 {
 	return read_digest(database, period, resume, clock, digest_limit_bytes)
-		.map([](const std::optional<Digest> &read) {
+		.transform([](const std::optional<Digest> &read) {
 			boost::json::array items, rows;
 			if (!read)
 				return items;

@@ -21,10 +21,10 @@ std::string csv_text(std::string_view text)
 	std::string cell = "\"";
 	bool is_start = true;
 	for (const char each : text) {
-		if (is_start && std::string_view("=+-@").find(each) != std::string_view::npos)
+		if (is_start && std::string_view("=+-@").contains(each))
 			cell += '\'';
 		cell.append(each == '"' ? 2 : 1, each);
-		is_start = std::string_view(";\t\r\n").find(each) != std::string_view::npos ||
+		is_start = std::string_view(";\t\r\n").contains(each) ||
 			   (is_start && (each == ' ' || each == '"'));
 	}
 	return cell + '"';

@@ -14,7 +14,7 @@ inline constexpr std::int64_t transaction_row_count = 256;
 	Result<bool> row = statement.and_then(&storage::Statement::step);
 	while (row && *row && visit(*statement))
 		row = statement->step();
-	return row.map([](bool) {});
+	return row.transform([](bool) {});
 }
 
 [[nodiscard]] Result<> in_transaction(storage::Database &database, const auto &change)

@@ -23,8 +23,7 @@ bool record_has_word(const Record &record, const std::string &word)
 		if (has_word(*text, word))
 			return true;
 	return word.find_first_not_of("0123456789abcdef.:") == std::string::npos &&
-	       (format_address(record.client) + ' ' + format_address(record.address)).find(word) !=
-		       std::string::npos;
+	       (format_address(record.client) + ' ' + format_address(record.address)).contains(word);
 }
 
 } // namespace
@@ -57,7 +56,7 @@ Result<std::optional<Position>> visit_matches(Database &database, const Filter &
 			stop = record.position;
 		return !stop;
 	};
-	return database.scan(range, visit).map([&] { return stop; });
+	return database.scan(range, visit).transform([&] { return stop; });
 }
 
 Result<boost::json::array> search(Database &database, const Filter &filter, std::size_t limit,
@@ -70,11 +69,13 @@ Result<boost::json::array> search(Database &database, const Filter &filter, std:
 		return items.size() <= limit &&
 		       bytes < page_limit_bytes; // One more shows that there is a next page.
 	};
-	return visit_matches(database, filter, clock, take).map([&](const std::optional<Position> &stop) {
-		if (stop)
-			items.push_back({{"stopped", true}, {"time_ms", stop->time_ms}, {"id", stop->id}});
-		return std::move(items);
-	});
+	return visit_matches(database, filter, clock, take)
+		.transform([&](const std::optional<Position> &stop) {
+			if (stop)
+				items.push_back(
+					{{"stopped", true}, {"time_ms", stop->time_ms}, {"id", stop->id}});
+			return std::move(items);
+		});
 }
 
 void Page::add(const boost::json::value &item)

@@ -15,9 +15,8 @@ Result<> Store::flush()
 	std::ranges::stable_sort(records, {}, &Record::client);
 	Result<> done;
 	if (!database_)
-		done = Database::open(options_.path, options_.limit_bytes).map([this](Database &&opened) {
-			database_ = std::move(opened);
-		});
+		done = Database::open(options_.path, options_.limit_bytes)
+			       .transform([this](Database &&opened) { database_ = std::move(opened); });
 	if (done && !options_.has_disk_space())
 		done = fail(ErrorKind::resource_exhausted, "the disk is nearly full");
 	if (done && database_ && !records.empty())
@@ -42,7 +41,7 @@ Result<> Store::clean_up()
 		if (!has_more.value_or(true))
 			has_more = database_->shrink(now_ms);
 	}
-	return has_more.map([](bool) {});
+	return has_more.transform([](bool) {});
 }
 
 void Store::report(const Result<> &outcome)

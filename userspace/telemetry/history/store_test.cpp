@@ -46,7 +46,7 @@ struct HistoryNode {
 	void search_into(Page &page, const Filter &filter, const Clock &timer)
 	{
 		REQUIRE(store.read([&](Database &database) {
-			return search(database, filter, 7, timer).map([&](const auto &items) {
+			return search(database, filter, 7, timer).transform([&](const auto &items) {
 				std::ranges::for_each(items, std::bind_front(&Page::add, &page));
 			});
 		}));
@@ -215,5 +215,5 @@ TEST_CASE_FIXTURE(HistoryNode, "no text of a client becomes a formula or another
 	visit(quiet, " =1+\"2\",3;@x\n\xff");
 	boost::json::array items;
 	items.emplace_back(to_json(records(quiet).at(0)));
-	CHECK(to_csv(items).find(R"(," '=1+""2"",3;'@x\n\ufffd",)") != std::string::npos);
+	CHECK(to_csv(items).contains(R"(," '=1+""2"",3;'@x\n\ufffd",)"));
 }

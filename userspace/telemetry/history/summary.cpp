@@ -49,7 +49,7 @@ Result<> Summary::add(Database &database, const Filter &filter, const Clock &clo
 		count(record);
 		return true;
 	};
-	return visit_matches(database, filter, clock, take).map([this](const auto &stop) {
+	return visit_matches(database, filter, clock, take).transform([this](const auto &stop) {
 		is_truncated_ |= stop.has_value();
 	});
 }

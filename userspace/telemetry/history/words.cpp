@@ -51,14 +51,13 @@ std::string folded(const std::string &text)
 
 bool has_word(const std::string &text, const std::string &word)
 {
-	return strcasestr(text.c_str(), word.c_str()) ||
-	       (!is_ascii(text) && folded(text).find(word) != std::string::npos);
+	return strcasestr(text.c_str(), word.c_str()) || (!is_ascii(text) && folded(text).contains(word));
 }
 
 bool name_has_word(const std::string &hostname, const std::string &word)
 {
 	return has_word(hostname, word) ||
-	       (hostname.find("xn--") != std::string::npos && has_word(hosts::unicode_name(hostname), word));
+	       (hostname.contains("xn--") && has_word(hosts::unicode_name(hostname), word));
 }
 
 } // namespace neuwerk::history

@@ -49,7 +49,7 @@ Result<TlsIdentity> read_identity(const TlsPaths &paths)
 	     ca = files.read(paths.ca);
 	for (const auto *read : {&certificate, &key, &ca})
 		if (!*read)
-			return tl::unexpected(read->error());
+			return std::unexpected(read->error());
 	const auto wrong = [](const std::string &path, std::string_view what) {
 		return fail(ErrorKind::invalid_argument, text(path, ": ", what));
 	};

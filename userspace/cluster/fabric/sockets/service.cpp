@@ -260,7 +260,7 @@ Transports Service::transports_of(const Endpoint &member) const
 
 Result<Fd> Service::open_stream()
 {
-	return tunnel::socket_pair().map([this](std::pair<Fd, Fd> &&ends) {
+	return tunnel::socket_pair().transform([this](std::pair<Fd, Fd> &&ends) {
 		post([loop = loop_.get(), end = std::make_shared<Fd>(std::move(ends.first))](Fabric &) {
 			loop->adopt(std::move(*end));
 		});

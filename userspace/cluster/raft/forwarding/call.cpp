@@ -14,7 +14,7 @@ using std::chrono::milliseconds;
 
 constexpr int http_status_min = 100, http_status_max = 599; // RFC 9110 §15
 
-tl::unexpected<Error> unavailable(std::string_view why)
+std::unexpected<Error> unavailable(std::string_view why)
 {
 	return fail(ErrorKind::unavailable, text("forwarding: ", why));
 }

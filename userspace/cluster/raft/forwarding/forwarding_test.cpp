@@ -114,7 +114,7 @@ TEST_CASE("what is too large is refused before anything is sent, and names its l
 	const auto body = member.pass(request);
 	REQUIRE_FALSE(body);
 	CHECK(body.error().kind == ErrorKind::invalid_argument);
-	CHECK(body.error().what.find(std::to_string(forwarding_request_bytes)) != std::string::npos);
+	CHECK(body.error().what.contains(std::to_string(forwarding_request_bytes)));
 	request.body.clear();
 	request.headers = {{"X-Long", std::string(forwarding_head_bytes, 'x')}};
 	CHECK(member.pass(request).error().kind == ErrorKind::invalid_argument);
@@ -131,7 +131,7 @@ TEST_CASE("a reply timeout is a 504, and a request to an absent peer counts as n
 	const auto late = member.pass(get("/slow"), {.head = soon});
 	REQUIRE_MESSAGE(late, late.error().what);
 	CHECK(late->status == 504);
-	CHECK(late->body.find("20 ms") != std::string::npos);
+	CHECK(late->body.contains("20 ms"));
 	may_end = true;
 
 	const auto nobody =
@@ -300,7 +300,7 @@ TEST_CASE("neither a removed node nor a peer without a certificate can forward r
 	const auto refused = member.pass(get("/x"));
 	REQUIRE_FALSE(refused);
 	CHECK(refused.error().kind == ErrorKind::unavailable);
-	CHECK(refused.error().what.find("revoked") != std::string::npos);
+	CHECK(refused.error().what.contains("revoked"));
 
 	member.may = true;
 	grpc::ServerBuilder builder;

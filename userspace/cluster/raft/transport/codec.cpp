@@ -22,7 +22,7 @@ bool fits(std::uint32_t number)
 	return number <= std::numeric_limits<std::underlying_type_t<Kind>>::max();
 }
 
-tl::unexpected<Error> refuse(std::string_view why)
+std::unexpected<Error> refuse(std::string_view why)
 {
 	return fail(ErrorKind::invalid_argument, text("raft message: ", why));
 }

@@ -375,7 +375,7 @@ Result<> check_address_is_free(Endpoint bind_to)
 		return fail(ErrorKind::invalid_argument, text("cluster listener: ", name, ": not IPv4"));
 	const Fd probe(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
 	if (!probe)
-		return tl::unexpected(system_error("cluster listener: socket", name, errno));
+		return std::unexpected(system_error("cluster listener: socket", name, errno));
 	const int on = 1; // ignore sockets in TIME_WAIT
 	(void)setsockopt(probe.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
 	sockaddr_in address{};

@@ -85,7 +85,7 @@ Result<consensus::NodeId> Hub::greet(const std::string &certificate_pem, const v
 		if (hello.cluster_id() == options.cluster_id && hello.from() == *certified &&
 		    hello.to() != options.self && events.on_greeting)
 			(void)events.on_greeting(*certified, {.life = {.number = 0, .mark = hello.to()}});
-		return tl::unexpected(std::move(fits.error()));
+		return std::unexpected(std::move(fits.error()));
 	}
 	if (!events.is_member(*certified))
 		return fail(ErrorKind::forbidden, text(*certified, " is not a member of this cluster"));

@@ -72,13 +72,14 @@ void InboundSnapshot::begin(std::uint64_t image_bytes)
 		hub_.images.begin(message_.from, message_.snapshot->token, image_bytes, hub_.now());
 	if (begun)
 		ticket_ = begun->ticket;
-	go_on(begun ? Result<std::uint64_t>(begun->have_bytes) : tl::unexpected(begun.error()));
+	go_on(begun ? Result<std::uint64_t>(begun->have_bytes) : std::unexpected(begun.error()));
 }
 
 void InboundSnapshot::write(std::uint64_t offset, std::string packed, std::uint32_t unpacked_bytes)
 {
 	const auto bytes = unpack(std::move(packed), unpacked_bytes);
-	go_on(bytes ? hub_.images.write(ticket_, offset, *bytes, hub_.now()) : tl::unexpected(bytes.error()));
+	go_on(bytes ? hub_.images.write(ticket_, offset, *bytes, hub_.now())
+		    : std::unexpected(bytes.error()));
 }
 
 void InboundSnapshot::go_on(Result<std::uint64_t> have_bytes)

@@ -100,7 +100,7 @@ void InboundStream::deliver(std::string_view bytes)
 	auto message = decode_message(bytes);
 	Result<> valid;
 	if (!message)
-		valid = tl::unexpected(message.error());
+		valid = std::unexpected(message.error());
 	else if (message->kind == consensus::MessageKind::snapshot)
 		valid = fail(ErrorKind::invalid_argument, "a snapshot comes with its image");
 	else

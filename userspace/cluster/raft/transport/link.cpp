@@ -219,7 +219,7 @@ void Link::arrived(v1::RaftFrame &frame)
 	if (is_hello) {
 		auto greeted = hub_.greet(certificate, frame.hello(), node_);
 		if (auto sound = greeted ? hub_.check_past(node_, frame.hello()) : Result<>{}; !sound)
-			greeted = tl::unexpected(std::move(sound.error()));
+			greeted = std::unexpected(std::move(sound.error()));
 		greet(greeted, frame.hello());
 	} else {
 		hub_.receive_raft_state(node_, frame);

@@ -48,7 +48,7 @@ void SnapshotSender::send(consensus::Message message)
 void SnapshotSender::open(std::uint64_t number, const std::string &token)
 {
 	auto path = hub_.events.image_of(token);
-	auto image = path ? open_snapshot(*path) : Result<SnapshotFile>(tl::unexpected(path.error()));
+	auto image = path ? open_snapshot(*path) : Result<SnapshotFile>(std::unexpected(path.error()));
 	bool report = false;
 	{
 		const std::scoped_lock lock(mutex_);

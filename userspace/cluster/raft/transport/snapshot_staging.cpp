@@ -28,7 +28,7 @@ Result<> write_all(const Fd &file, const std::string &path, std::uint64_t offset
 		if (count < 0 && errno == EINTR)
 			continue;
 		if (count < 0)
-			return tl::unexpected(system_error("write", path, errno));
+			return std::unexpected(system_error("write", path, errno));
 		bytes.remove_prefix(static_cast<std::size_t>(count));
 		offset += static_cast<std::uint64_t>(count);
 	}
@@ -45,12 +45,12 @@ Result<SnapshotStaging> SnapshotStaging::open(Options options)
 		options.free_bytes = free_bytes_of;
 	NW_TRY(make_directories(options.directory));
 	if (chmod(options.directory.c_str(), 0700) != 0)
-		return tl::unexpected(system_error("chmod", options.directory, errno));
+		return std::unexpected(system_error("chmod", options.directory, errno));
 	std::error_code failed;
 	for (const auto &entry : std::filesystem::directory_iterator(options.directory, failed))
 		std::filesystem::remove_all(entry.path(), failed);
 	if (failed)
-		return tl::unexpected(system_error("empty", options.directory, failed.value()));
+		return std::unexpected(system_error("empty", options.directory, failed.value()));
 	return SnapshotStaging(std::move(options));
 }
 
@@ -101,7 +101,7 @@ Result<> SnapshotStaging::create(Part &part, consensus::NodeId sender) const
 			 ".part");
 	part.file = Fd(::open(part.path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
 	if (!part.file)
-		return tl::unexpected(system_error("create", part.path, errno));
+		return std::unexpected(system_error("create", part.path, errno));
 	return {};
 }
 
@@ -139,14 +139,14 @@ Result<std::string> SnapshotStaging::finish(std::uint64_t ticket)
 							      " of ", part.image_bytes, " bytes"));
 	const Mapping image(part.file.get(), part.image_bytes);
 	if (!image.is_valid())
-		return tl::unexpected(system_error("mmap", part.path, errno));
+		return std::unexpected(system_error("mmap", part.path, errno));
 	if (crypto::sha256(image.view()) != part.token) {
 		remove(found);
 		return fail(ErrorKind::corrupt, "image: its SHA-256 is not the one that the message names: "
 						"damaged on the way, or at the sender");
 	}
 	if (fsync(part.file.get()) != 0)
-		return tl::unexpected(system_error("fsync", part.path, errno));
+		return std::unexpected(system_error("fsync", part.path, errno));
 	std::string path = part.path.substr(0, part.path.rfind('.')) + ".image";
 	NW_TRY(SystemFiles().rename(part.path, path));
 	parts_.erase(found);
@@ -173,7 +173,7 @@ Result<SnapshotFile> open_snapshot(const std::string &path)
 	SnapshotFile image{Fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC)), 0};
 	struct stat facts {};
 	if (!image.file || fstat(image.file.get(), &facts) != 0)
-		return tl::unexpected(system_error("open", path, errno));
+		return std::unexpected(system_error("open", path, errno));
 	if (!S_ISREG(facts.st_mode) || facts.st_size == 0)
 		return fail(ErrorKind::invalid_argument, text("image: ", path, ": not a file with content"));
 	image.bytes = static_cast<std::uint64_t>(facts.st_size);
@@ -190,7 +190,7 @@ Result<std::string> read_snapshot(const SnapshotFile &image, std::uint64_t offse
 		if (got < 0 && errno == EINTR)
 			continue;
 		if (got < 0)
-			return tl::unexpected(system_error("read", "image", errno));
+			return std::unexpected(system_error("read", "image", errno));
 		if (got == 0)
 			return fail(ErrorKind::corrupt, "image: the file became shorter while it was sent");
 		done += static_cast<std::size_t>(got);

@@ -35,7 +35,7 @@ std::string certificate_of(const Node &node)
 
 bool has(const std::string &text, std::string_view part)
 {
-	return text.find(part) != std::string::npos;
+	return text.contains(part);
 }
 
 } // namespace

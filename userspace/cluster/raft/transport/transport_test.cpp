@@ -143,7 +143,7 @@ TEST_CASE("a peer that does not belong to the cluster is refused with a reason, 
 		caller.link().send(heartbeat(1, 2, 1));
 		REQUIRE(caller.eventually([&] { return caller.unreachable > 0; }));
 		CHECK_FALSE(caller.status_of(2).connected);
-		CHECK(caller.status_of(2).last_error.find(one.reason) != std::string::npos);
+		CHECK(caller.status_of(2).last_error.contains(one.reason));
 		// And the member would not speak to it either.
 		member.link().set_peers({{1, caller.endpoint()}});
 		REQUIRE(member.eventually([&] { return member.unreachable > 0; }));
@@ -182,7 +182,7 @@ TEST_CASE("a clone is refused while the original answers, which keeps its stream
 	Node clone{{.self = 1}};
 	clone.link().set_peers({{2, b.endpoint()}});
 	REQUIRE(clone.eventually([&] { return errors_of(clone.status_of(2), PeerError::remote) > 0; }));
-	CHECK(clone.status_of(2).last_error.find("was this machine cloned?") != std::string::npos);
+	CHECK(clone.status_of(2).last_error.contains("was this machine cloned?"));
 	original.link().send(heartbeat(1, 2, 7));
 	REQUIRE(b.eventually([&] { return !b.received().empty(); }));
 	CHECK(b.received_from(1) == numbers(7, 7));
@@ -479,8 +479,7 @@ TEST_CASE("a second transport on the same address is refused, as are options tha
 	      "cluster transport: piece_bytes is not 1 KiB to 1 MiB");
 	CHECK(refusal([](TransportOptions &o) { o.limits.snapshot_chunk_bytes = 2 << 20; }) ==
 	      "cluster transport: image_chunk_bytes is not 1 byte to 1 MiB");
-	CHECK(refusal([](TransportOptions &o) { o.key_path += ".gone"; }).find("node.key.gone") !=
-	      std::string::npos);
+	CHECK(refusal([](TransportOptions &o) { o.key_path += ".gone"; }).contains("node.key.gone"));
 }
 
 TEST_SUITE_END();

@@ -193,7 +193,7 @@ Response adopt_fleet(Services &services, daemon::ControlPlane &control_plane, co
 	const auto current =
 		control_plane.adopt(call.subject.sub)
 			.and_then([&] { return services.policies.policy(); })
-			.map([](PolicyRecord &&record) {
+			.transform([](PolicyRecord &&record) {
 				return PolicyWritten{.record = std::move(record),
 						     .unchanged = true,
 						     .warnings = {std::string(adoption_warning)}};
@@ -228,7 +228,7 @@ Response push_config(Services &services, daemon::ControlPlane &control_plane, co
 		return push_failure(services, 400, stripped.problem);
 	auto written = check_integrations(services.store, write.document, write.is_yaml)
 			       .and_then([&] { return read_push_options(control_plane, call, write); })
-			       .map([] { return PolicyWritten(); });
+			       .transform([] { return PolicyWritten(); });
 	if (!written)
 		return change_response(services, nullptr, call, written);
 	written = services.policies.write_policy(write);

@@ -28,7 +28,7 @@ bool is_delivering(const FleetStatus &now)
 	});
 }
 
-tl::unexpected<Error> still_rolling_out(const Published &now, std::string_view consequence)
+std::unexpected<Error> still_rolling_out(const Published &now, std::string_view consequence)
 {
 	return fail(ErrorKind::conflict,
 		    text("roll-out: revision ", now.record.revision, " is still rolling out", consequence,
@@ -130,7 +130,7 @@ Result<FleetStatus> ControlPlane::status() const
 	if (all.fleet.nodes().empty() && has_served_before_ && known_.awaits_reconnections() &&
 	    known_.forgotten() == std::set<std::string>())
 		all.gap = "the control plane has just started, and no data plane has reconnected yet";
-	return records_.published().map([&](const Published &now) {
+	return records_.published().transform([&](const Published &now) {
 		return FleetStatus{std::move(all), now, rollouts_.waiting(now)};
 	});
 }
@@ -204,7 +204,7 @@ Result<> ControlPlane::stage(const RolloutRequest &rollout, PolicyWrite &write)
 	plan.set_max_failures(rollout.max_failures.value_or(plan.max_failures()));
 	plan.set_max_denied_percent(rollout.max_denied_percent.value_or(plan.max_denied_percent()));
 	return distribution::checked_plan(std::move(plan), gather().fleet)
-		.map([&](const v1::RolloutPlan &checked) {
+		.transform([&](const v1::RolloutPlan &checked) {
 			write.rollout = v1::to_json(checked);
 			write.expected_revision = now.record.revision;
 		});
@@ -273,7 +273,7 @@ Result<> ControlPlane::adopt(const std::string &author)
 	for (const v1::FleetNode &node : now.all.fleet.nodes()) // A node in maintenance stays drained.
 		if (awaits_adoption(node) && node.report().is_draining())
 			NW_TRY(direct(session, Directive::drain, node.node().node_id(), true));
-	return records_.overrule(session, now.all.fleet, deps_.now_ms() / 1000).map([&] {
+	return records_.overrule(session, now.all.fleet, deps_.now_ms() / 1000).transform([&] {
 		log::warning(
 			text("distribution: ", author,
 			     " adopted the data planes of an earlier installation, but not its revocations"));
@@ -287,7 +287,7 @@ Result<> ControlPlane::promote(const std::string &author)
 		return fail(ErrorKind::conflict, "promote: no roll-out is in progress");
 	if (now.confirmation)
 		return fail(ErrorKind::conflict, "promote: run `neuwerkctl policy confirm` first");
-	return records_.advance(now).map([&] {
+	return records_.advance(now).transform([&] {
 		log::info(text("distribution: ", author, " promoted revision ", now.record.revision,
 			       " past stage ", now.stage + 1));
 	});
@@ -312,20 +312,20 @@ Result<> ControlPlane::direct(state::Session &session, Directive directive, cons
 	const std::string key = FleetRecords::key_of(directive, node_id);
 	const auto before = NW_TRY(session.get(key));
 	const auto write = [&](state::Operation operation) {
-		return session.write({std::move(operation)}).map([](state::Index) {});
+		return session.write({std::move(operation)}).transform([](state::Index) {});
 	};
 	if (before && !is_set && directive == Directive::revoke) // See restore_revocations().
 		return session
 			.write({state::erase(key),
 				state::put(text(records::key::readmitted_nodes, node_id), "")})
-			.map([](state::Index) {});
+			.transform([](state::Index) {});
 	if (before)
 		return is_set ? Result<>() : write(state::erase(key));
 	const v1::Fleet fleet = gather().fleet;
 	const auto found = find_node(fleet, node_id);
 	const bool revokes = is_set && directive == Directive::revoke;
 	if (!found) // a machine that was stolen may be off for weeks
-		return revokes ? write(state::put(key, "")) : tl::unexpected(found.error());
+		return revokes ? write(state::put(key, "")) : std::unexpected(found.error());
 	const v1::FleetNode *node = *found;
 	for (const v1::FleetNode &other : fleet.nodes())
 		if (revokes && &other != node && other.serial() == node->serial() &&

@@ -123,7 +123,7 @@ Result<std::string> own_fleet_body(const ControlPlane &plane, const Call &call)
 
 Result<std::string> hash_body(const ControlPlane &plane, const Call &)
 {
-	return plane.published_with_hash().map(
+	return plane.published_with_hash().transform(
 		[&](const daemon::Published &now) { return hash_json(now, plane.public_key()); });
 }
 
@@ -145,7 +145,7 @@ void add_fleet_reads(Routes &routes, Services &services, const ControlPlane *con
 	add("/cluster/nodes", Access::view,
 	    {.summary = "List the data planes of all control planes", .response = fleet_schema},
 	    [&services](const ControlPlane &plane, const Call &) {
-		    return plane.status().map([&](const daemon::FleetStatus &now) {
+		    return plane.status().transform([&](const daemon::FleetStatus &now) {
 			    return nodes_json(now.all.fleet, now.published, services.now_ms());
 		    });
 	    });
@@ -163,7 +163,7 @@ void add_fleet_reads(Routes &routes, Services &services, const ControlPlane *con
 	    {.summary = "List data planes that lack the current policy, with reasons",
 	     .response = progress_schema},
 	    [&services](const ControlPlane &plane, const Call &) {
-		    return plane.status().map([&](const daemon::FleetStatus &now) {
+		    return plane.status().transform([&](const daemon::FleetStatus &now) {
 			    return boost::json::serialize(progress_object(now, services.now_ms()));
 		    });
 	    });
@@ -247,7 +247,7 @@ void add_distribution_routes(Routes &routes, Services &services, daemon::PolicyC
 	if (control_plane)
 		services.unconfirmed_data_planes = [control_plane] {
 			return control_plane->status()
-				.map(daemon::unconfirmed_nodes)
+				.transform(daemon::unconfirmed_nodes)
 				.value_or(
 					std::vector<std::string>{"the data planes, whose state is unknown"});
 		};

@@ -81,8 +81,8 @@ Result<> EnrolledCertificate::join()
 		return fail(ErrorKind::unavailable, text(cluster::no_seed_answers, seeds.front(),
 							 seeds.size() > 1 ? " and the others" : ""));
 	if (!enrolment)
-		return tl::unexpected(enrolment.error());
-	return cluster::save_tls(files_, directory_of(paths_.key), enrolment->tls).map([&] {
+		return std::unexpected(enrolment.error());
+	return cluster::save_tls(files_, directory_of(paths_.key), enrolment->tls).transform([&] {
 		log::info("distribution: certified by cluster " + enrolment->cluster_id);
 	});
 }

@@ -93,7 +93,7 @@ Result<> FleetMonitor::summarise()
 			.and_then([&] { return records_.published(); });
 	summary_due_ = deps_.clock.now() + summary_period + fleet.nodes_size() * summary_period_per_node;
 	if (!now)
-		return tl::unexpected(now.error());
+		return std::unexpected(now.error());
 	FleetSummary summary = summary_of(fleet, *now, deps_.now_ms());
 	const std::scoped_lock lock(mutex_);
 	summary_ = std::move(summary);

@@ -51,10 +51,10 @@ Result<Published> FleetRecords::published() const
 	auto history = policies_.history();
 	const auto head = policies_.head();
 	if (!history || !head)
-		return tl::unexpected(history ? head.error() : history.error());
+		return std::unexpected(history ? head.error() : history.error());
 	for (const auto *read : {&stage, &mark})
 		if (!*read)
-			return tl::unexpected(read->error());
+			return std::unexpected(read->error());
 	history->resize(2);
 	Published now{.record = history->front(), .previous = history->back()};
 	now.release.set_epoch(std::max(epoch_, number_in(*mark, "epoch")));
@@ -75,7 +75,7 @@ Result<std::set<std::string>> FleetRecords::secrets_named_in(std::uint64_t revis
 {
 	std::set<std::string> names;
 	const std::string document = revision == 0 ? "" : NW_TRY(policies_.at(revision)).document;
-	if (document.find(R"("inject")") == std::string::npos) // This spares the parsing of a large policy.
+	if (!document.contains(R"("inject")")) // This spares the parsing of a large policy.
 		return names;
 	const auto fields = json_fields::object_of(document).value_or(boost::json::object());
 	if (const auto *rules = json_fields::member(fields, "inject"); rules && rules->is_array())
@@ -95,9 +95,10 @@ Result<std::string> FleetRecords::document_of(std::uint64_t revision) const
 			if (record.mode == "enforce")
 				return std::move(record.document);
 			record.document = policy::from_stored(std::move(record.document));
-			return document_of_effect(record, config_).map([&](const std::string &document) {
-				return policy::to_stored(document, record.language);
-			});
+			return document_of_effect(record, config_)
+				.transform([&](const std::string &document) {
+					return policy::to_stored(document, record.language);
+				});
 		})
 		.and_then([](const std::string &json) {
 			return json.size() > block_style_limit_bytes ? json : policy::to_yaml(json);
@@ -117,7 +118,7 @@ Result<v1::Directives> FleetRecords::directives() const
 		   evicted = store_.list(records::key::revoked);
 	for (const auto *read : {&drained, &revoked, &evicted})
 		if (!*read)
-			return tl::unexpected(read->error());
+			return std::unexpected(read->error());
 	const auto name_of = [](const state::Record &record) {
 		return record.key.substr(record.key.rfind('/') + 1);
 	};
@@ -141,7 +142,7 @@ Result<crypto::SigningKey> FleetRecords::signing_key() const
 	const auto shown = store_.get(records::key::bundle_public_key),
 		   sealed = store_.get(records::key::bundle_key);
 	if (!shown || !sealed)
-		return tl::unexpected(shown ? sealed.error() : shown.error());
+		return std::unexpected(shown ? sealed.error() : shown.error());
 	if (!*shown || !*sealed)
 		return fail(ErrorKind::not_found,
 			    "there is no signing key yet: it is made when the cluster has a leader");
@@ -202,7 +203,7 @@ Result<> FleetRecords::create_signing_key()
 	operations.push_back(state::require(std::string(records::key::bundle_key), 0));
 	const auto written = store_.write({std::move(operations), "neuwerkd"});
 	return written || written.error().kind == ErrorKind::conflict ? Result<>()
-								      : tl::unexpected(written.error());
+								      : std::unexpected(written.error());
 }
 
 Result<> FleetRecords::advance(const Published &from)
@@ -213,7 +214,7 @@ Result<> FleetRecords::advance(const Published &from)
 				       put_object(key, {{"version", from.record.revision},
 							{"stage", from.stage + 1}})},
 			.actor = "neuwerkd"})
-		.map([](state::Index) {});
+		.transform([](state::Index) {});
 }
 
 Result<> FleetRecords::overrule(state::Session &session, const v1::Fleet &fleet,
@@ -232,7 +233,7 @@ Result<> FleetRecords::overrule(state::Session &session, const v1::Fleet &fleet,
 				   {{"epoch", epoch},
 				    {"count", count + 1},
 				    {"adopts", now.adopts || adoption_s != 0 ? 1 : 0}})})
-		.map([](state::Index) {});
+		.transform([](state::Index) {});
 }
 
 } // namespace neuwerk::daemon

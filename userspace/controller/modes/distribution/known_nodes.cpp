@@ -19,7 +19,7 @@ StoredNode stored_node_of(const state::Record &record)
 {
 	json_fields::Reader fields(record.value, record.key);
 	return {fields.number("heard_ms"), crypto::from_base64(fields.text("node")).value_or(""),
-		record.value.find(R"("feature_level")") != std::string::npos};
+		record.value.contains(R"("feature_level")")};
 }
 
 // Leaves out everything that changes with each heartbeat.
@@ -56,7 +56,7 @@ Result<> KnownNodes::add_changes(const v1::FleetNode &node, std::vector<state::O
 	const std::string marker_key = text(records::key::forgotten_nodes, node.node().node_id());
 	const auto record = store_.get(key), marker = store_.get(marker_key);
 	if (!record || !marker)
-		return tl::unexpected(record ? marker.error() : record.error());
+		return std::unexpected(record ? marker.error() : record.error());
 	const StoredNode before = *record ? stored_node_of(**record) : StoredNode();
 	const StoredNode next{now_ms_() - static_cast<std::int64_t>(node.silent_ms()),
 			      lasting_fields_of(node)};
@@ -90,17 +90,18 @@ Result<> KnownNodes::save(const v1::Fleet &updated)
 		NW_TRY(add_changes(node, operations));
 	if (operations.empty())
 		return {};
-	return store_.write({std::move(operations), "neuwerkd"}).map([](state::Index) {});
+	return store_.write({std::move(operations), "neuwerkd"}).transform([](state::Index) {});
 }
 
 Result<std::set<std::string>> KnownNodes::forgotten() const
 {
-	return store_.list(records::key::forgotten_nodes).map([](const std::vector<state::Record> &markers) {
-		std::set<std::string> ids;
-		for (const state::Record &marker : markers)
-			ids.insert(marker.key.substr(records::key::forgotten_nodes.size()));
-		return ids;
-	});
+	return store_.list(records::key::forgotten_nodes)
+		.transform([](const std::vector<state::Record> &markers) {
+			std::set<std::string> ids;
+			for (const state::Record &marker : markers)
+				ids.insert(marker.key.substr(records::key::forgotten_nodes.size()));
+			return ids;
+		});
 }
 
 Result<> KnownNodes::complete(v1::Fleet &fleet, Add wanted) const
@@ -108,7 +109,7 @@ Result<> KnownNodes::complete(v1::Fleet &fleet, Add wanted) const
 	const auto stored = store_.list(records::key::known_nodes);
 	const auto hidden = forgotten();
 	if (!stored || !hidden)
-		return tl::unexpected(stored ? hidden.error() : stored.error());
+		return std::unexpected(stored ? hidden.error() : stored.error());
 	count_ = stored->size();
 	auto &nodes = *fleet.mutable_nodes();
 	const auto is_hidden = [&](const v1::FleetNode &node) {
@@ -148,7 +149,7 @@ Result<> KnownNodes::forget(state::Session &session, const std::string &node_id)
 			state::put(text(records::key::forgotten_nodes, node_id), ""),
 			state::erase(text(records::key::known_nodes, node_id)),
 			state::erase(text(records::key::drained_nodes, node_id))})
-		.map([](state::Index) {});
+		.transform([](state::Index) {});
 }
 
 } // namespace neuwerk::daemon

@@ -51,7 +51,7 @@ Result<> mark_distrust(v1::Fleet &fleet, const FleetRecords &records)
 	const auto directives = records.directives();
 	const auto now = records.published();
 	if (!directives || !now)
-		return tl::unexpected(now ? directives.error() : now.error());
+		return std::unexpected(now ? directives.error() : now.error());
 	const std::string key = records.public_key();
 	const auto changes = NW_TRY(records.key_changes());
 	for (v1::FleetNode &node : *fleet.mutable_nodes()) {

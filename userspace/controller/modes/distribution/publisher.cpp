@@ -135,7 +135,7 @@ Result<> Publisher::publish_trust(const crypto::SigningKey &key)
 		return {};
 	list.set_index(deps_.store.applied_index());
 	return distribution::sign_trust_list(list, key.private_pkcs8)
-		.map([&](const v1::SignedTrustList &wire) {
+		.transform([&](const v1::SignedTrustList &wire) {
 			listener_.distributor.offer_trust(wire);
 			trust_ = std::move(content);
 		});
@@ -171,7 +171,7 @@ Result<> Publisher::publish()
 	const auto newest = payload_of(now, now.record, key,
 				       stable && *stable ? (*stable)->manifest().release().hash() : 0);
 	if (!newest || !stable)
-		return tl::unexpected(newest ? stable.error() : newest.error());
+		return std::unexpected(newest ? stable.error() : newest.error());
 	if (offer_.newest && offer_.newest->manifest().release().version() != now.record.revision) {
 		warn_of_two_sources(now);
 		if (offer_.audience.percent < 100 && !now.is_rolling_out())
@@ -221,7 +221,7 @@ Result<Publisher::SharedPayload> Publisher::payload_of(const Published &now, con
 	manifest.set_policy_id(record.id);
 	return distribution::sign_bundle(std::move(manifest), {std::move(document), std::move(tables.bytes)},
 					 key.private_pkcs8)
-		.map([](const distribution::Bundle &bundle) {
+		.transform([](const distribution::Bundle &bundle) {
 			return std::make_shared<const distribution::Payload>(bundle);
 		});
 }

@@ -41,7 +41,7 @@ Result<StageWait> RolloutDriver::step()
 			.with_controller([&](PolicyController &controller) {
 				return controller.take_back(revision, "neuwerkd", message, "");
 			})
-			.map([&](const PolicyWritten &) {
+			.transform([&](const PolicyWritten &) {
 				log::warning(message);
 				return StageWait();
 			});
@@ -52,7 +52,7 @@ Result<StageWait> RolloutDriver::step()
 		return StageWait{"waiting for " + all.gap};
 	if (now.confirmation)
 		return StageWait{"waiting for `neuwerkctl policy confirm`"};
-	return records_.advance(now).map([&] {
+	return records_.advance(now).transform([&] {
 		log::info(text("distribution: revision ", revision, " has passed stage ", now.stage + 1,
 			       " of ", distribution::stage_count(now.plan)));
 		return StageWait();

@@ -14,7 +14,7 @@ namespace {
 Result<> for_each_record(const state::Store &store, std::string_view prefix,
 			 const std::function<void(const std::string &, const state::Record &)> &visit)
 {
-	return store.list(prefix).map([&](const std::vector<state::Record> &found) {
+	return store.list(prefix).transform([&](const std::vector<state::Record> &found) {
 		for (const state::Record &record : found)
 			visit(record.key.substr(prefix.size()), record);
 	});
@@ -22,17 +22,18 @@ Result<> for_each_record(const state::Store &store, std::string_view prefix,
 
 Result<> add_token_keys(const state::Store &store, v1::TrustList &list)
 {
-	return store.get(records::key::signing_keys).map([&](const std::optional<state::Record> &record) {
-		const auto keys =
-			identity::parse_keyset(record ? record->value : "").value_or(identity::KeySet());
-		for (const identity::Key &key : keys.keys) {
-			if (key.retired)
-				continue;
-			auto &entry = *list.add_token_keys();
-			entry.set_kid(key.kid);
-			entry.set_public_key(key.public_key);
-		}
-	});
+	return store.get(records::key::signing_keys)
+		.transform([&](const std::optional<state::Record> &record) {
+			const auto keys = identity::parse_keyset(record ? record->value : "")
+						  .value_or(identity::KeySet());
+			for (const identity::Key &key : keys.keys) {
+				if (key.retired)
+					continue;
+				auto &entry = *list.add_token_keys();
+				entry.set_kid(key.kid);
+				entry.set_public_key(key.public_key);
+			}
+		});
 }
 
 // The list names the usable tokens, because the store eventually deletes revoked ones.
@@ -108,7 +109,7 @@ Result<std::vector<std::string>> restore_revocations(state::Store &store, const 
 		const std::string undo_key = text(records::key::readmitted_nodes, node.node_id());
 		const auto revoked = store.get(key), undone = store.get(undo_key);
 		if (!revoked || !undone)
-			return tl::unexpected(revoked ? undone.error() : revoked.error());
+			return std::unexpected(revoked ? undone.error() : revoked.error());
 		if (*revoked || (*undone && (*undone)->changed_ms >= node.since_ms()))
 			continue;
 		NW_TRY(store.write({{state::require(undo_key, *undone ? (*undone)->revision : 0),

@@ -43,7 +43,7 @@ Result<std::string> Caches::get(const std::string &cache, const std::string &key
 {
 	const auto service = NW_TRY(service_of(cache));
 	return service->call([&](fabric::Fabric &own) { return own.get("cache." + cache, key); })
-		.map_error([&](const Error &error) {
+		.transform_error([&](const Error &error) {
 			return Error{error.kind, text("cache ", cache, ": no such key")};
 		});
 }

@@ -64,7 +64,7 @@ void DirectMessages::send(const Link &link, std::vector<fabric::NodeId> members,
 		   bytes = message.SerializeAsString()](fabric::Fabric &own) {
 		for (const fabric::NodeId member : members)
 			if (const auto sent = own.send_direct(member, bytes); !sent)
-				handler(member, response_of(tl::unexpected(sent.error())));
+				handler(member, response_of(std::unexpected(sent.error())));
 	});
 }
 
@@ -122,7 +122,7 @@ DirectMessages::Responses DirectMessages::request(const Link &link,
 		if (const auto sent =
 			    link.call([&](fabric::Fabric &own) { return own.send_direct(member, bytes); });
 		    !sent) {
-			*message.mutable_answer() = response_of(tl::unexpected(sent.error()));
+			*message.mutable_answer() = response_of(std::unexpected(sent.error()));
 			message.mutable_answer()->set_status(
 				sent.error().kind == ErrorKind::unavailable ? 502 : 413);
 			complete(link, member, message);

@@ -41,7 +41,7 @@ Result<> Discovery::poll()
 		if (found)
 			into = std::move(*found);
 		else if (outcome)
-			outcome = tl::unexpected(found.error());
+			outcome = std::unexpected(found.error());
 	};
 	if (source_.find)
 		keep(source_.find(), found_);

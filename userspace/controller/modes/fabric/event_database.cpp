@@ -119,7 +119,7 @@ Result<> for_each_row(storage::Statement &query, const std::function<void()> &ta
 	for (;;) {
 		const auto has_row = query.step();
 		if (!has_row || !*has_row)
-			return has_row.map([](bool) {});
+			return has_row.transform([](bool) {});
 		take();
 	}
 }
@@ -140,7 +140,7 @@ Result<> EventDatabase::open()
 				 : opened.execute(text("BEGIN IMMEDIATE;", schema,
 						       "PRAGMA user_version = ", format, "; COMMIT"));
 	};
-	return opened.format(options_.path, 1, format).and_then(create).map([&] {
+	return opened.format(options_.path, 1, format).and_then(create).transform([&] {
 		database_ = std::move(opened);
 	});
 }
@@ -193,7 +193,9 @@ Result<std::vector<Restriction>> EventDatabase::restrictions(std::int64_t now_ms
 		return database.prepare("SELECT topic, subject, payload, since_ms, stamp FROM restrictions")
 			.and_then(read);
 	};
-	return (exists() ? with_database(now_ms, ask) : Result<>()).map([&] { return std::move(found); });
+	return (exists() ? with_database(now_ms, ask) : Result<>()).transform([&] {
+		return std::move(found);
+	});
 }
 
 Result<std::vector<std::string>> EventDatabase::records(const std::string &fabric, std::int64_t now_ms)
@@ -206,7 +208,9 @@ Result<std::vector<std::string>> EventDatabase::records(const std::string &fabri
 		return database.prepare("SELECT record FROM events WHERE fabric = ?1 ORDER BY stamp")
 			.and_then(read);
 	};
-	return (exists() ? with_database(now_ms, ask) : Result<>()).map([&] { return std::move(found); });
+	return (exists() ? with_database(now_ms, ask) : Result<>()).transform([&] {
+		return std::move(found);
+	});
 }
 
 Result<std::vector<std::pair<std::string, std::string>>> EventDatabase::signed_events(std::int64_t now_ms)
@@ -222,7 +226,9 @@ Result<std::vector<std::pair<std::string, std::string>>> EventDatabase::signed_e
 						    [&] { found.emplace_back(row.bytes(0), row.bytes(1)); });
 			});
 	};
-	return (exists() ? with_database(now_ms, ask) : Result<>()).map([&] { return std::move(found); });
+	return (exists() ? with_database(now_ms, ask) : Result<>()).transform([&] {
+		return std::move(found);
+	});
 }
 
 Result<std::vector<fabric::Tombstone>> EventDatabase::tombstones(std::int64_t now_ms)
@@ -242,7 +248,9 @@ Result<std::vector<fabric::Tombstone>> EventDatabase::tombstones(std::int64_t no
 			})
 			.and_then(read);
 	};
-	return (exists() ? with_database(now_ms, ask) : Result<>()).map([&] { return std::move(found); });
+	return (exists() ? with_database(now_ms, ask) : Result<>()).transform([&] {
+		return std::move(found);
+	});
 }
 
 } // namespace neuwerk::daemon

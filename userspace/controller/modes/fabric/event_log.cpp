@@ -33,7 +33,7 @@ void EventLog::add_kind(const RestrictionKind &kind, RestrictionApplier *applier
 void EventLog::start()
 {
 	auto saved = database_.restrictions(now_ms());
-	set_fault(disk_fault_, saved.map([](const auto &) {}),
+	set_fault(disk_fault_, saved.transform([](const auto &) {}),
 		  "blocks and revocations of before this start are unknown: ");
 	if (saved) {
 		for (Restriction &restriction : *saved)
@@ -210,9 +210,10 @@ void EventLog::append_tombstone(const fabric::Tombstone &tombstone)
 std::vector<fabric::Tombstone> EventLog::tombstones()
 {
 	const std::lock_guard lock(database_mutex_);
-	return database_.tombstones(now_ms())
-		.or_else([](const Error &error) { log::warning(error.what); })
-		.value_or(std::vector<fabric::Tombstone>());
+	auto stored = database_.tombstones(now_ms());
+	if (!stored)
+		log::warning(stored.error().what);
+	return std::move(stored).value_or(std::vector<fabric::Tombstone>());
 }
 
 void EventLog::set_fault(std::string &fault, const Result<> &outcome, std::string_view prefix)

@@ -84,7 +84,7 @@ Result<EmittedEvent> FabricEvents::validate(const EventTopic &topic, EventReques
 		return draft_of(request, log_.now_ms());
 	});
 	if (const auto link = request.fabric.empty() ? nullptr : links_.find(request.fabric); !draft || !link)
-		return tl::unexpected(draft ? link.error() : draft.error());
+		return std::unexpected(draft ? link.error() : draft.error());
 	EmittedEvent event{std::move(*draft)};
 	NW_TRY(topic.check ? topic.check(request, event) : Result<>());
 	if (log_.read([&](const Restrictions &all) {
@@ -130,7 +130,7 @@ Result<EmittedEvent> FabricEvents::broadcast(EmittedEvent event, const std::stri
 					      : own.emit(wire);
 		});
 		if (!emitted && what.topic.starts_with("custom."))
-			return tl::unexpected(emitted.error());
+			return std::unexpected(emitted.error());
 		event.fabrics.push_back(name);
 		if (emitted)
 			continue;

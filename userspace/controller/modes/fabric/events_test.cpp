@@ -67,7 +67,7 @@ TEST_CASE("a slow subscriber of the feed receives the number of lost events")
 		feed.publish("f", {"custom.x", text("n", number),
 				   std::string(EventFeed::queue_limit_bytes / 2, 'x')});
 	const std::string body = stream->take();
-	CHECK(body.find(R"("subject":"n1")") != std::string::npos);
+	CHECK(body.contains(R"("subject":"n1")"));
 	CHECK(body.ends_with("}\n\nevent: lost\ndata: 3\n\n"));
 	CHECK(stream->take().empty());
 }

@@ -9,7 +9,7 @@ Result<> add_local_token(identity::Identity &identity, const api::Call &call, ap
 	if (!call.is_local)
 		return {};
 	return identity.mint({.sub = call.subject.sub, .ttl_s = token_ttl_s, .roles = {"admin"}})
-		.map([&](const std::string &token) {
+		.transform([&](const std::string &token) {
 			passed.request.headers = {{"authorization", "Bearer " + token}};
 		});
 }

@@ -87,10 +87,11 @@ Response emit(FabricEvents &events, std::int64_t now_ms, const Call &call)
 	fields.optional("fabric", request.fabric);
 	fields.optional("keep_created_tokens", request.keeps_created_tokens);
 	const auto read_ttl = [&] {
-		return ttl.empty() ? Result<>()
-				   : identity::parse_ttl(ttl, now_ms / 1000).map([&](std::int64_t ttl_s) {
-					     request.ttl_s = ttl_s;
-				     });
+		return ttl.empty()
+			       ? Result<>()
+			       : identity::parse_ttl(ttl, now_ms / 1000).transform([&](std::int64_t ttl_s) {
+					 request.ttl_s = ttl_s;
+				 });
 	};
 	const auto event = fields.result().and_then(read_ttl).and_then([&] { return events.emit(request); });
 	return event ? Response{.body = emitted_json(*event)} : error_response(event.error());

@@ -26,7 +26,7 @@ Result<v1::gossip::RingChange> ring_change_of(const Link &link, const std::vecto
 		return fail(ErrorKind::invalid_argument,
 			    "key: it is the public example from knot's manual: use `neuwerkctl genkey`");
 	if (verb == "add")
-		return fabric::parse_shared_key(key).map([&](const std::string &parsed) {
+		return fabric::parse_shared_key(key).transform([&](const std::string &parsed) {
 			change.set_shared_key(parsed);
 			change.set_key_id(fabric::id_of_key(parsed, link.config().name));
 			return change;
@@ -69,7 +69,7 @@ DirectMessages::Response handle_ring_change(Link &link, fabric::NodeId from,
 	if (sender == members.end() || !link.trust().trusts(*sender))
 		return DirectMessages::response_of(
 			fail(ErrorKind::forbidden, "the sender's signer is not in its event_acl"));
-	return DirectMessages::response_of(link.change_ring(change).map([&] {
+	return DirectMessages::response_of(link.change_ring(change).transform([&] {
 		log::info(text("fabric ", link.config().name, ": key ", fabric::name_of_key(change.key_id()),
 			       ": ", printable(change.verb()), ", by member ", name_of(*sender)));
 		return std::string();

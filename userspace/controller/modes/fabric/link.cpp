@@ -283,7 +283,7 @@ void Link::update_trust()
 Link::View Link::view() const
 {
 	View view;
-	const auto asked = service().map([&view](const auto &running) {
+	const auto asked = service().transform([&view](const auto &running) {
 		running->call([&](Fabric &own) {
 			view = {.status = own.status(), .members = own.members()};
 			for (const fabric::Member &member : view.members)

@@ -21,15 +21,15 @@ Result<> apply_to(fabric::Fabric &member, const std::string &name, const v1::gos
 	const auto key = std::ranges::find(
 		ring, id, [&](const std::string &each) { return fabric::id_of_key(each, name); });
 	if (change.verb() == "add")
-		return member.add_key(change.shared_key()).map([&](fabric::KeyId) {
+		return member.add_key(change.shared_key()).transform([&](fabric::KeyId) {
 			if (key == ring.end())
 				ring.push_back(change.shared_key());
 		});
 	if (change.verb() == "use")
-		return member.use_key(id).map([&] { std::rotate(ring.begin(), key, key + 1); });
+		return member.use_key(id).transform([&] { std::rotate(ring.begin(), key, key + 1); });
 	if (change.verb() != "remove")
 		return fail(ErrorKind::invalid_argument, "this release knows no such change of keys");
-	return key == ring.end() ? Result<>() : member.remove_key(id).map([&] { ring.erase(key); });
+	return key == ring.end() ? Result<>() : member.remove_key(id).transform([&] { ring.erase(key); });
 }
 
 } // namespace
@@ -113,7 +113,7 @@ Result<> Link::change_ring(const v1::gossip::RingChange &change)
 			fabric::id_of_key(previous_->key(), config().name) == change.key_id();
 		if (names_previous)
 			ring.push_back(previous_->key());
-		return apply_to(member, config().name, change, ring).map([&] {
+		return apply_to(member, config().name, change, ring).transform([&] {
 			keys_->ring = std::move(ring);
 			if (names_previous)
 				previous_->forget();

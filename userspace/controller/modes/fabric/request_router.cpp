@@ -159,7 +159,7 @@ auto RequestRouter::destination_named(std::string_view name) const -> Result<std
 			return *node ? std::optional(Destination{link, **node}) : std::nullopt;
 		error = node.error();
 	}
-	return tl::unexpected(std::move(error));
+	return std::unexpected(std::move(error));
 }
 
 auto RequestRouter::destination_of(const api::Request &request) const -> Result<std::optional<Destination>>
@@ -173,7 +173,7 @@ auto RequestRouter::destination_of(const api::Request &request) const -> Result<
 			return member.node == owner && is_up(member);
 		});
 	};
-	if (!owner || links_.find(locator_.fabric).map(has_owner).value_or(false) || !has_owner(*link))
+	if (!owner || links_.find(locator_.fabric).transform(has_owner).value_or(false) || !has_owner(*link))
 		return std::nullopt;
 	return (*link)->members().at(0).node == owner ? std::nullopt
 						      : std::optional(Destination{*link, *owner});

@@ -31,7 +31,7 @@ Result<std::string> key_of(const SecretSources &sources, const std::string &writ
 	std::string converted;
 	return utf8_of(saved, converted)
 		.and_then(fabric::parse_shared_key)
-		.map_error([&](const Error &error) {
+		.transform_error([&](const Error &error) {
 			return Error{error.kind, text("secret ", *name, ": ", error.what)};
 		});
 }
@@ -88,7 +88,7 @@ Result<SharedKeys> SharedKeys::load(const SecretSources &sources, const FabricCo
 	if (!saved)
 		return keys;
 	if (!saved->starts_with(digest)) // it must not apply again if the configuration is reverted
-		return sources.files.remove(path).map([&] { return keys; });
+		return sources.files.remove(path).transform([&] { return keys; });
 	keys.ring.clear();
 	for (std::size_t at = digest.size(); at < saved->size(); at += fabric::shared_key_bytes)
 		keys.ring.push_back(saved->substr(at, fabric::shared_key_bytes));

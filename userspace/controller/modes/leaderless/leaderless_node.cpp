@@ -33,7 +33,7 @@ bool has_example_key(Context &context, const ClusterNode &cluster)
 		const auto name = secret_name_of(written);
 		return (name ? find_secret(sources, *name) : written)
 			.and_then(fabric::parse_shared_key)
-			.map(fabric::is_example_key)
+			.transform(fabric::is_example_key)
 			.value_or(false);
 	};
 	return std::ranges::any_of(
@@ -70,7 +70,7 @@ Result<> LeaderlessNode::open()
 	const auto marker = cluster_.store().get(records::key::leaderless_joined);
 	const auto has_own = leaderless::has_own_records(cluster_.store());
 	if (!marker || !has_own)
-		return tl::unexpected(marker ? has_own.error() : marker.error());
+		return std::unexpected(marker ? has_own.error() : marker.error());
 	const bool needs_merge = !*marker && *has_own;
 	Mode mode = needs_merge && !context_.config.gossip.merges_records ? Mode::separate : Mode::joined;
 	if (has_example_key(context_, cluster_))
@@ -86,7 +86,7 @@ Result<> LeaderlessNode::open()
 			text("records: ", mode == Mode::separate ? separate_warning : example_key_warning));
 	if (opened && fabric_.is_separate() != (mode != Mode::joined))
 		opened = fabric_.set_separate(mode != Mode::joined);
-	return opened.map([&] { mode_ = mode; });
+	return opened.transform([&] { mode_ = mode; });
 }
 
 // A token that was revoked while this node was down must be refused from the first request.
@@ -114,7 +114,7 @@ Result<> LeaderlessNode::merge()
 		return fail(ErrorKind::conflict, example_key_warning);
 	if (mode_ == Mode::off &&
 	    (config.gossip.session_fabric.empty() || config.cluster || config.subscription))
-		return tl::unexpected(status().error());
+		return std::unexpected(status().error());
 	if (mode_ == Mode::off)
 		return fabric_.set_separate(false);
 	NW_TRY(replication_->join(true));
@@ -188,8 +188,8 @@ void LeaderlessNode::add_metrics(MetricsPage &page) const
 void LeaderlessNode::add_support_files(std::vector<SupportFile> &files)
 {
 	if (mode_ != Mode::off)
-		files.push_back(
-			{"system/http/records.json", [this] { return status().map(&RecordsStatus::json); }});
+		files.push_back({"system/http/records.json",
+				 [this] { return status().transform(&RecordsStatus::json); }});
 }
 
 } // namespace neuwerk::daemon

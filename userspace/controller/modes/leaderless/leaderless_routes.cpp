@@ -77,8 +77,8 @@ Result<> check_write(const api::Call &call, const Link *link)
 Result<> write_changes(state::Store &store, const std::string &author, Changes changes)
 {
 	if (!changes)
-		return tl::unexpected(changes.error());
-	return store.write({std::move(*changes), author}).map([](state::Index) {});
+		return std::unexpected(changes.error());
+	return store.write({std::move(*changes), author}).transform([](state::Index) {});
 }
 
 api::Response no_content(const Result<> &result)
@@ -104,7 +104,7 @@ void LeaderlessNode::add_routes(api::Routes &routes, api::Services &services)
 {
 	const auto send = [this](const api::Call &call, const std::vector<std::string> &ids,
 				 api::PassedRequest passed) {
-		return add_local_token(cluster_.identity(), call, passed).map([&] {
+		return add_local_token(cluster_.identity(), call, passed).transform([&] {
 			return fabric_.router().forward_to_all(ids, passed);
 		});
 	};
@@ -172,7 +172,7 @@ void LeaderlessNode::report_replication(api::Routes &routes) const
 void LeaderlessNode::await_members(const api::Call &call, api::Response &response) const
 {
 	if (mode_ != Mode::joined) {
-		const auto members = fabric_.links().find(status()->fabric).map(&Link::members);
+		const auto members = fabric_.links().find(status()->fabric).transform(&Link::members);
 		response.headers.emplace_back("X-Neuwerk-Replicas",
 					      text("1/", members && !members->empty() ? members->size() : 1));
 		response.headers.emplace_back("X-Neuwerk-Pending-At",

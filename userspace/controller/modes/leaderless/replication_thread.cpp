@@ -58,7 +58,7 @@ Result<> ReplicationThread::mark_joined()
 	if (store_.get(key).value_or(std::nullopt))
 		return {};
 	return versions_.write({{state::put(key, context_.config.gossip.records_fabric)}, "neuwerkd"})
-		.map([](state::Index) {});
+		.transform([](state::Index) {});
 }
 
 Result<> ReplicationThread::join(bool is_merge)
@@ -88,7 +88,7 @@ Result<> ReplicationThread::share_defaults()
 	return loop_.call([this]() -> Result<> {
 		if (has_shared_defaults_)
 			return {};
-		return versions_.import_unversioned(false).map([this] {
+		return versions_.import_unversioned(false).transform([this] {
 			has_shared_defaults_ = true;
 			tick();
 		});

@@ -82,7 +82,7 @@ Result<RootKeyRotation> ClusterNode::replace_root_key(const std::string &actor)
 	const auto tokens =
 		cluster::load_bootstrap_tokens(context_.files, context_.config.cluster->token_path);
 	if (!tokens && tokens.error().kind != ErrorKind::not_found)
-		return tl::unexpected(tokens.error());
+		return std::unexpected(tokens.error());
 	return rotate_root_key(store(), *root_keys_, tokens.value_or(cluster::BootstrapTokens()), actor);
 }
 
@@ -131,7 +131,7 @@ Result<> ClusterNode::open_records()
 		return {}; // The store of a data plane holds tokens and settings, but no policy.
 	return policy_
 		.open_records(store(), [this] { return !membership_ || membership_->raft_view().leads; })
-		.map([this] { compare_with_members(); });
+		.transform([this] { compare_with_members(); });
 }
 
 void ClusterNode::watch_records()

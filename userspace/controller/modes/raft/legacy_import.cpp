@@ -31,7 +31,7 @@ Result<> import_legacy_state(Context &context, ClusterNode &node, const PolicyCo
 			.accept = [&](const PolicyWrite &write) { return controller.accept(write); },
 			.standing =
 				[&] {
-					return records.read().map(
+					return records.read().transform(
 						[](PolicyState &&state) { return std::move(state.record); });
 				},
 			.changes = [&](const PolicyRecord &record) -> Result<std::vector<state::Operation>> {

@@ -36,7 +36,7 @@ Response list_labels(Services &services, const MemberLabels &own, const Call &ca
 {
 	if (!services.cluster)
 		return error_response(503, no_membership);
-	const auto items = services.cluster->state().map([&](const ClusterState &state) {
+	const auto items = services.cluster->state().transform([&](const ClusterState &state) {
 		const boost::json::object labels{
 			{"uuid", state.self},
 			{"name", own.name.empty() ? boost::asio::ip::host_name() : own.name},

@@ -159,7 +159,8 @@ Result<std::unique_ptr<Membership>> Membership::open(Options given)
 
 Result<std::string> Membership::root_key() const
 {
-	return member_->root_key().map([](const cluster::RootKey &key) { return std::string(key.bytes()); });
+	return member_->root_key().transform(
+		[](const cluster::RootKey &key) { return std::string(key.bytes()); });
 }
 
 Membership::~Membership()
@@ -224,12 +225,11 @@ std::optional<std::string> Membership::refusal() const
 	constexpr std::string_view remedy = "`neuwerkctl node reset-identity`";
 	const std::string self = text("of node ", member_->identity().node_id);
 	for (const cluster::PeerStatus &peer : member_->peers())
-		if (const std::string &why = peer.last_error; why.find(self) != std::string::npos)
+		if (const std::string &why = peer.last_error; why.contains(self))
 			return text("the other members refuse this node: ", why,
-				    why.find(remedy) != std::string::npos
-					    ? ""
-					    : text(": if it was removed or replaced, ", remedy,
-						   " makes it a new one"));
+				    why.contains(remedy) ? ""
+							 : text(": if it was removed or replaced, ", remedy,
+								" makes it a new one"));
 	return std::nullopt;
 }
 

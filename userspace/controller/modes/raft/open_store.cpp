@@ -62,7 +62,7 @@ Result<state::Options> store_options(const Context &context)
 	state::Options options{.directory = context.config.paths.state + "/store", .now_ms = context.now_ms};
 	options.limits.free_bytes_min = std::uint64_t{context.config.free_space_min_mib} << 20;
 	options.limits.wal_reserve_bytes = options.limits.free_bytes_min / 8; // for each of two WALs
-	return check_space(options.directory).map([&] { return options; });
+	return check_space(options.directory).transform([&] { return options; });
 }
 
 // A control plane on loopback is a cluster of one, so it creates its own bootstrap token.
@@ -74,7 +74,7 @@ Result<> provide_token(const Config &config, Files &files)
 	    std::filesystem::exists(cluster.token_path, unused) ||
 	    std::filesystem::exists(cluster.data_directory + "/tls/node.crt", unused))
 		return {};
-	return add_bootstrap_token(files, cluster.token_path, "first", unix_ms()).map([&] {
+	return add_bootstrap_token(files, cluster.token_path, "first", unix_ms()).transform([&] {
 		log::info(text("bootstrap token: ", cluster.token_path,
 			       ": created; keep a copy, because restoring a backup requires it"));
 	});
@@ -87,7 +87,7 @@ Result<> check_key(const state::Store &store, const crypto::SealingKey &sealing)
 	const auto cluster_id = store.get(cluster::key::cluster_id);
 	const auto sealed = store.get(cluster::key::ca_key);
 	if (!cluster_id || !sealed)
-		return tl::unexpected(cluster_id ? sealed.error() : cluster_id.error());
+		return std::unexpected(cluster_id ? sealed.error() : cluster_id.error());
 	const auto root = cluster::RootKey::of(sealing.secrets().front());
 	if (!*cluster_id || !*sealed || (root && cluster::open_record(*root, **sealed)))
 		return {};

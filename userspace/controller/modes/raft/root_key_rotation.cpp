@@ -42,7 +42,7 @@ Result<bool> commit(state::Store &store, Operations operations, const std::strin
 	const auto done = std::make_shared<std::promise<Result<state::Index>>>();
 	store.commit({std::move(operations), actor},
 		     [done](Result<state::Index> result) { done->set_value(std::move(result)); });
-	return state::unless_lost(done->get_future().get(), true).map([](std::optional<bool> won) {
+	return state::unless_lost(done->get_future().get(), true).transform([](std::optional<bool> won) {
 		return won.has_value();
 	});
 }
@@ -153,9 +153,9 @@ using RecordsAndCopies = std::map<std::string, std::vector<state::Record>>;
 // Saved replies are left out, because they expire by the time of their last change.
 bool may_have_secrets(std::string_view name)
 {
-	return name.find('/') != std::string_view::npos && !name.starts_with(key::policy) &&
-	       !name.starts_with(key::feed_parts) && !name.starts_with(key::answers) &&
-	       !name.starts_with(key::leaderless_versions) && name != key::former_root_keys;
+	return name.contains('/') && !name.starts_with(key::policy) && !name.starts_with(key::feed_parts) &&
+	       !name.starts_with(key::answers) && !name.starts_with(key::leaderless_versions) &&
+	       name != key::former_root_keys;
 }
 
 Result<RecordsAndCopies> records_with_secrets(const state::Store &store)
@@ -170,7 +170,7 @@ Result<RecordsAndCopies> records_with_secrets(const state::Store &store)
 			const std::string name =
 				is_copy ? record.key.substr(record.key.find('/', kind.key.size()) + 1)
 					: record.key;
-			if (may_have_secrets(name) && record.value.find("ciphertext") != std::string::npos)
+			if (may_have_secrets(name) && record.value.contains("ciphertext"))
 				found[name].push_back(std::move(record)); // The kinds list the copies last.
 		}
 	}

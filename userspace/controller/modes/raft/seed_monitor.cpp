@@ -62,7 +62,7 @@ void SeedMonitor::apply_choice(bool may_join)
 	is_choice_applied_ = true;
 	// To join, neuwerkd restarts itself.
 	const Result<> done =
-		stays ? stay_apart(context_.files, context_.config) : tl::unexpected(restart_process());
+		stays ? stay_apart(context_.files, context_.config) : std::unexpected(restart_process());
 	if (!done)
 		log::error(text("two clusters: neuwerkd has to be restarted: ", done.error().what));
 }

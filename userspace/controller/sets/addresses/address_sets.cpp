@@ -15,9 +15,10 @@ Result<> AddressSets::start(Phase phase)
 	const std::lock_guard lock(mutex_);
 	dataplane::SetMemory *pinned = context_.enforcer.shared_memory().address_sets;
 	if (pinned)
-		file_status_ = sets::SetFile::open(context_.config.paths.run).map([this](sets::SetFile file) {
-			file_ = std::move(file);
-		});
+		file_status_ =
+			sets::SetFile::open(context_.config.paths.run).transform([this](sets::SetFile file) {
+				file_ = std::move(file);
+			});
 	store_.emplace(memory_.emplace(pinned ? *pinned : heap_, file_), context_.clock);
 	(void)memory_->start_copying(); // change_shared() tries again.
 	update_metrics();

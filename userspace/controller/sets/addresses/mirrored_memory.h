@@ -15,7 +15,7 @@ public:
 	{
 		if (is_copying_)
 			return {};
-		return file_.reserve_nodes(nodes().size()).map([&] {
+		return file_.reserve_nodes(nodes().size()).transform([&] {
 			for (std::uint32_t index = NW_SET_FIRST_TREE_NODE; index < nodes().size(); index++)
 				file_.write_node(index, nodes()[index]);
 			file_.publish_roots(nodes().empty() ? 0 : nodes()[0].roots);

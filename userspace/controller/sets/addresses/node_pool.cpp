@@ -43,7 +43,7 @@ Ref NodePool::add_membership(const nw_set_membership &membership)
 
 Result<> NodePool::commit(const Roots &roots)
 {
-	return status_.map([&] {
+	return status_.transform([&] {
 		nw_publish(&nodes_[0].roots, __u64{roots[1]} << 32 | roots[0]);
 		memory_.on_commit(uncommitted_);
 	});

@@ -14,7 +14,7 @@ namespace neuwerk::address_sets {
 
 namespace {
 
-tl::unexpected<Error> set_error(ErrorKind kind, const std::string &name, const std::string &what)
+std::unexpected<Error> set_error(ErrorKind kind, const std::string &name, const std::string &what)
 {
 	return fail(kind, text("address set '", printable(name), "': ", what));
 }
@@ -53,7 +53,7 @@ Result<> SetStore::update(const std::string &name, std::vector<Entry> add, std::
 
 Result<> SetStore::erase(const std::string &name)
 {
-	return sets_.contains(name) ? replace(name, {}).map([&] { forget(name); }) : Result<>();
+	return sets_.contains(name) ? replace(name, {}).transform([&] { forget(name); }) : Result<>();
 }
 
 Result<> SetStore::remove_expired()
@@ -143,8 +143,8 @@ Result<> SetStore::apply(const std::string &name, const Difference &difference)
 		return pool_.begin()
 			.and_then([&] { return is_new ? assign_id(name, set) : Result<>(); })
 			.and_then(publish)
-			.map_error([&](const Error &error) {
-				return set_error(error.kind, name, error.what).value();
+			.transform_error([&](const Error &error) {
+				return set_error(error.kind, name, error.what).error();
 			});
 	});
 	if (!result) {

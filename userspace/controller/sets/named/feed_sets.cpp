@@ -20,7 +20,7 @@ std::string set_name(std::string_view feed, std::string_view key)
 			   : text(feed, '#', key.size() <= 12 ? std::string(key) : text(crc32c(key)));
 }
 
-tl::unexpected<Error> feed_error(std::string_view feed, const Error &error)
+std::unexpected<Error> feed_error(std::string_view feed, const Error &error)
 {
 	return fail(error.kind, text("feed '", feed, "': ", error.what));
 }
@@ -210,7 +210,7 @@ Result<> FeedSets::update(const Lists &lists, std::int64_t now_s)
 {
 	const std::scoped_lock lock(write_mutex_);
 	if (!are_sets_known_)
-		return write_all(lists, now_s).map([this] { are_sets_known_ = true; });
+		return write_all(lists, now_s).transform([this] { are_sets_known_ = true; });
 	const auto before = enforced();
 	std::vector<std::pair<std::string, SharedList>>
 		changed; // A deleted feed comes first, which frees its space.

@@ -62,7 +62,7 @@ TEST_CASE_FIXTURE(WarningTables, "each kind of deny is named while a version is 
 	CHECK(warning(deny_by_feed)
 		      .ends_with("out of date: a version awaits `neuwerkctl feed approve list`"));
 	const auto names = [](const std::string &message, const char *part) {
-		return message.find(part) != std::string::npos;
+		return message.contains(part);
 	};
 	CHECK(names(warning("sources: {sets: [s]}, default_action: deny"), "the sources of group 'g'"));
 	CHECK(names(warning("sources: {cidrs: [10.0.0.0/8]}, threat_action: deny"),

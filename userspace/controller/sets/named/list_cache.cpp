@@ -48,7 +48,7 @@ Result<> ListCache::open()
 						 cache_format));
 		});
 	});
-	return prepared.map([&] { database_.emplace(std::move(*opened)); });
+	return prepared.transform([&] { database_.emplace(std::move(*opened)); });
 }
 
 Result<> ListCache::read()
@@ -66,7 +66,7 @@ Result<> ListCache::read()
 		found[{kind, std::string(rows.bytes(1))}].at(index) = Part(std::move(*content));
 		saved_.saved_s = rows.integer(4);
 	}
-	return has_row.map([&](bool) {
+	return has_row.transform([&](bool) {
 		for (auto &[key, parts] : found)
 			saved_.lists.at(key.first)[key.second] =
 				std::make_shared<const List>(std::move(parts));
@@ -84,7 +84,7 @@ Result<CachedLists> ListCache::load()
 	saved_ = {};
 	for (const char *suffix : {"-wal", "-shm", ""})
 		unlink((path_ + suffix).c_str());
-	return tl::unexpected(loaded.error());
+	return std::unexpected(loaded.error());
 }
 
 Result<> ListCache::write(const CachedLists &current)

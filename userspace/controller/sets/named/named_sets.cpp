@@ -189,7 +189,7 @@ Result<policy::SetBindings> NamedSets::bind(const model::Policy &policy)
 				 " namespaces and node lists: the limit is ", sets::scope_limit_count));
 	policy::SetBindings bindings = feeds()->bindings();
 	bindings.tables = tables();
-	return selectors_.bind(policy).map([&](std::vector<policy::Members> &&members) {
+	return selectors_.bind(policy).transform([&](std::vector<policy::Members> &&members) {
 		bindings.members = std::move(members);
 		return std::move(bindings);
 	});
@@ -239,7 +239,7 @@ Result<> NamedSets::catch_up(const std::stop_token &stop)
 	const auto active = active_policy();
 	const auto lacks_aliases = selectors_.sync(active.get());
 	if (!lacks_aliases || !(*lacks_aliases || (active && feeds()->outdates(*active))))
-		return lacks_aliases.map([](bool) {});
+		return lacks_aliases.transform([](bool) {});
 	const auto task = std::make_shared<std::packaged_task<Result<>()>>(
 		[this] { return policy_.controller().sets_changed(); });
 	std::future<Result<>> outcome = task->get_future();
@@ -249,7 +249,7 @@ Result<> NamedSets::catch_up(const std::stop_token &stop)
 		if (stop.stop_requested())
 			return {};
 	NW_TRY(outcome.get());
-	return selectors_.sync(active_policy().get()).map([](bool) {});
+	return selectors_.sync(active_policy().get()).transform([](bool) {});
 }
 
 // While compilations fail, only the addresses that need none follow their objects.

@@ -69,7 +69,7 @@ bool SelectorSets::Matcher::matches(std::span<const Object> objects) const
 	return std::ranges::any_of(objects, [&](const Object &object) {
 		return object.scope == scope && !has_lost_address(object, objects) &&
 		       std::ranges::all_of(labels, [&](const std::string &label) {
-			       return object.labels.find(label) != std::string::npos;
+			       return object.labels.contains(label);
 		       });
 	});
 }
@@ -171,7 +171,7 @@ Result<SetId> SelectorSets::set_for(const Selectors &selectors, const Selectors 
 	for (const auto &[address, objects] : objects_)
 		if (contains(combination, address) || (stale && stale->matches(objects)))
 			combination.members.insert(address);
-	return writer_.replace(combination.name, host_networks(combination.members)).map([&](SetId id) {
+	return writer_.replace(combination.name, host_networks(combination.members)).transform([&](SetId id) {
 		combination.id = id;
 		combinations_.emplace(selectors, std::move(combination));
 		return id;
@@ -210,7 +210,7 @@ Result<> SelectorSets::write(Combination &combination, std::span<const Address> 
 	});
 	const std::vector<Network> networks = host_networks(moved);
 	return (adds ? writer_.add(combination.name, networks) : writer_.remove(combination.name, networks))
-		.map([&] {
+		.transform([&] {
 			for (const Address &address : moved)
 				if (!combination.members.insert(address).second)
 					combination.members.erase(address);

@@ -21,12 +21,12 @@ Result<SetId> SetWriter::replace(const std::string &name, std::span<const Networ
 	mark_used(name);
 	SetId id = 0;
 	const auto write = [&](address_sets::SetStore &store) {
-		return store.replace(prefix_ + name, entries_of(content)).map([&] {
+		return store.replace(prefix_ + name, entries_of(content)).transform([&] {
 			id = static_cast<SetId>(
 				store.find(prefix_ + name).value_or(address_sets::SetInfo()).id);
 		});
 	};
-	return locked_(write).map([&] { return id; });
+	return locked_(write).transform([&] { return id; });
 }
 
 Result<> SetWriter::add(const std::string &name, std::span<const Network> networks)

@@ -36,7 +36,7 @@ Result<> GrantIndex::bind(const Grants::Answered &answered, std::int64_t now_s)
 		const bool has_effect = *host->membership != Membership();
 		table_.drop_if_empty(*host);
 		if (!recorded && has_effect)
-			return tl::unexpected(recorded.error());
+			return std::unexpected(recorded.error());
 		is_new |= recorded.value_or(false);
 	}
 	if (is_new && table_.target_count != 0)

@@ -16,7 +16,7 @@ std::span<__u64> bank_of(const Grants::Options &options, const GrantPolicy &poli
 	return options.table.subspan((policy.generation & 1) * std::size_t{NW_GRANT_SLOTS}, NW_GRANT_SLOTS);
 }
 
-tl::unexpected<Error> full()
+std::unexpected<Error> full()
 {
 	return fail(ErrorKind::resource_exhausted,
 		    "the table of grants is full: see `neuwerkctl dns grants`");

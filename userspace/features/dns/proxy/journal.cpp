@@ -152,7 +152,7 @@ Result<> Journal::append(const std::vector<Grant> &updates)
 		      write(log_.get(), bytes.data(), bytes.size()) == std::ssize(bytes)))
 		return {};
 	log_.reset();
-	return tl::unexpected(system_error("write", log_path(), ENOSPC));
+	return std::unexpected(system_error("write", log_path(), ENOSPC));
 }
 
 Result<> Journal::begin_log()
@@ -165,7 +165,7 @@ Result<> Journal::begin_log()
 		return {};
 	const Error error = system_error("write", log_path(), errno);
 	log_.reset();
-	return tl::unexpected(error);
+	return std::unexpected(error);
 }
 
 // The previous log stays until the snapshot contains all its grants.

@@ -72,7 +72,7 @@ inline Rcode rcode_of(const std::string &reply)
 
 inline bool has(const std::string &bytes, std::string_view part)
 {
-	return bytes.find(part) != std::string::npos;
+	return bytes.contains(part);
 }
 
 inline std::string allow(const std::string &pattern)

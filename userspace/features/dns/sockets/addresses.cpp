@@ -56,7 +56,7 @@ Result<Fd> bound_socket(const Endpoint &endpoint, int type)
 	}
 	if (!made || bind(made.get(), address.get(), address.bytes) != 0 ||
 	    (type == SOCK_STREAM && listen(made.get(), backlog_count) != 0))
-		return tl::unexpected(system_error("listen", format_endpoint(endpoint), errno));
+		return std::unexpected(system_error("listen", format_endpoint(endpoint), errno));
 	return made;
 }
 
@@ -65,7 +65,7 @@ Result<Fd> connected_socket(const Endpoint &endpoint)
 	SocketAddress address(endpoint);
 	Fd made(socket(address.get()->sa_family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
 	if (!made || connect(made.get(), address.get(), address.bytes) != 0)
-		return tl::unexpected(system_error("connect", format_endpoint(endpoint), errno));
+		return std::unexpected(system_error("connect", format_endpoint(endpoint), errno));
 	set_option(made, SOL_SOCKET, SO_RCVBUFFORCE, upstream_buffer_bytes);
 	return made;
 }

@@ -241,7 +241,7 @@ Result<> Service::Loop::add_listener(const Endpoint &endpoint)
 {
 	auto datagrams = socket_for(endpoint, SOCK_DGRAM), streams = socket_for(endpoint, SOCK_STREAM);
 	if (!datagrams || !streams)
-		return tl::unexpected(datagrams ? streams.error() : datagrams.error());
+		return std::unexpected(datagrams ? streams.error() : datagrams.error());
 	const std::uint64_t source_id = ++last_source_id_;
 	listeners_.push_back({endpoint, source_id, datagrams->get(),
 			      std::make_shared<asio::posix::stream_descriptor>(io_, streams->release())});
@@ -311,14 +311,14 @@ Result<std::unique_ptr<Service>> Service::start(Dependencies deps)
 					  files.rlim_cur + 3 * connection_limit_count); // and the upstreams
 		setrlimit(RLIMIT_NOFILE, &files);
 	}
-	return trust_for(deps.settings).map([&](const Trust &trust) {
+	return trust_for(deps.settings).transform([&](const Trust &trust) {
 		return std::unique_ptr<Service>(new Service(std::make_unique<Loop>(std::move(deps), trust)));
 	});
 }
 
 Result<> check_upstream_ca(const Settings &settings)
 {
-	return trust_for(settings).map([](const Trust &) {});
+	return trust_for(settings).transform([](const Trust &) {});
 }
 
 Service::Service(std::unique_ptr<Loop> loop) : loop_(std::move(loop)) {}

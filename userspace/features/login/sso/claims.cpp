@@ -98,7 +98,7 @@ std::vector<std::string> claim_list(const Claims &claims, std::string_view name)
 		return keys;
 	}
 	const std::string list = claim_text(claims, name);
-	const bool is_ldap_name = list.find('=') != std::string::npos; // "cn=admins,dc=example"
+	const bool is_ldap_name = list.contains('='); // "cn=admins,dc=example"
 	return is_ldap_name ? std::vector{list} : split_list(list, ',');
 }
 

@@ -18,7 +18,7 @@ std::string form_encoded(const Form &form)
 
 std::string with_query(std::string_view url, const Form &form)
 {
-	return text(url, url.find('?') == std::string_view::npos ? '?' : '&', form_encoded(form));
+	return text(url, !url.contains('?') ? '?' : '&', form_encoded(form));
 }
 
 std::vector<std::string> split_list(std::string_view list, char separator)

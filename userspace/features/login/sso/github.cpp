@@ -76,10 +76,10 @@ Result<Claims> github_claims(const CodeFlow &flow, const std::string &access_tok
 	Claims claims{{"sub", id}, {"id", id}, {"login", claim_text(user, "login")}};
 	Result<> added = uses_groups(flow.provider) ? add_groups(claims, flow, access_token) : Result<>();
 	if (added && uses_email(flow.provider))
-		added = fetch_list(flow, "emails", access_token).map([&](const Items &addresses) {
+		added = fetch_list(flow, "emails", access_token).transform([&](const Items &addresses) {
 			add_email(claims, addresses, flow.provider);
 		});
-	return added.map([&] { return claims; });
+	return added.transform([&] { return claims; });
 }
 
 } // namespace neuwerk::sso

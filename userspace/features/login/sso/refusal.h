@@ -15,12 +15,12 @@ struct Refusal {
 };
 
 template <typename Value>
-using Outcome = tl::expected<Value, Refusal>;
+using Outcome = std::expected<Value, Refusal>;
 
-[[nodiscard]] inline tl::unexpected<Refusal> refuse(int status, std::string_view reason, std::string message,
-						    std::string claims = {})
+[[nodiscard]] inline std::unexpected<Refusal> refuse(int status, std::string_view reason, std::string message,
+						     std::string claims = {})
 {
-	return tl::unexpected(Refusal{status, reason, std::move(message), std::move(claims)});
+	return std::unexpected(Refusal{status, reason, std::move(message), std::move(claims)});
 }
 
 } // namespace neuwerk::sso

@@ -127,7 +127,7 @@ Outcome<User> map_user(const SsoProvider &provider, const Claims &claims)
 		return refuse(403, "role_unmapped",
 			      "the provider omitted the groups: let it send only those of this client",
 			      displayed(claims));
-	return role_of(provider, claims, subject).map([&](std::string_view role) {
+	return role_of(provider, claims, subject).transform([&](std::string_view role) {
 		return User{subject, display_name_of(claims, subject), std::string(role),
 			    lists_any(provider.cluster_view_groups,
 				      claim_list(claims, groups_claim_of(provider)), '/')};

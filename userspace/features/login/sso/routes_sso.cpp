@@ -113,7 +113,7 @@ Result<SsoProvider> update(Services &services, const Call &call, state::Session 
 		auto before = NW_TRY(records::sso_provider_of(key, *current));
 		after = patch_provider(std::move(before), call.request.body, services.sealing);
 		if (!after)
-			return tl::unexpected(after.error());
+			return std::unexpected(after.error());
 		after->updated_at = format_time(services.now_ms());
 		return record_of(*after);
 	};
@@ -142,7 +142,7 @@ Result<std::string> probe(const SsoProvider &provider)
 {
 	const auto endpoints = NW_TRY(discover_endpoints(provider));
 	if (uses_discovery(provider))
-		return get_from_provider(provider, endpoints.jwks).map([](const std::string &) {
+		return get_from_provider(provider, endpoints.jwks).transform([](const std::string &) {
 			return std::string("discovery and signing keys reachable; only a login checks the "
 					   "client id and secret");
 		});

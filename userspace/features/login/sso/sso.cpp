@@ -136,7 +136,7 @@ Outcome<User> authenticate(const CodeFlow &flow, const Grant &grant, std::int64_
 		return refuse(401, "token_exchange_failed", "token exchange failed: " + tokens.error().what);
 	if (flow.provider.kind != "github")
 		return oidc_claims(flow, *tokens, now_s).and_then([&](const Claims &claims) {
-			return map_user(flow.provider, claims).map([&](User user) {
+			return map_user(flow.provider, claims).transform([&](User user) {
 				user.id_token = claim_text(*tokens, "id_token");
 				return user;
 			});

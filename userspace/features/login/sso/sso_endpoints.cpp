@@ -79,8 +79,8 @@ Result<SsoEndpoints> discover_endpoints(const SsoProvider &provider)
 	found.userinfo = trimmed(provider.userinfo_url.value_or(found.userinfo));
 	for (const std::string &url :
 	     {found.authorization, found.token, found.userinfo, found.jwks, found.end_session})
-		if (!url.empty() &&
-		    (printable_ascii(url) != url || !parse_url(url).map(is_safe_to_call).value_or(false)))
+		if (!url.empty() && (printable_ascii(url) != url ||
+				     !parse_url(url).transform(is_safe_to_call).value_or(false)))
 			return fail(ErrorKind::unavailable, text("the provider's endpoint ", url,
 								 " must use https (or loopback http)"));
 	return found;

@@ -13,7 +13,7 @@ namespace neuwerk::api {
 
 namespace {
 
-tl::unexpected<Error> refuse(std::string what)
+std::unexpected<Error> refuse(std::string what)
 {
 	return fail(ErrorKind::invalid_argument, std::move(what));
 }
@@ -94,8 +94,8 @@ Result<> check_bounds(const SsoProvider &provider)
 		return refuse("session_ttl_secs must be >= 1");
 	if (provider.session_ttl_s > records::sso_session_ttl_max_s)
 		return refuse(text("session_ttl_secs must be <= ", records::sso_session_ttl_max_s));
-	if (provider.ca_pem && (!crypto::not_after(*provider.ca_pem) ||
-				provider.ca_pem->find("PRIVATE KEY") != std::string::npos))
+	if (provider.ca_pem &&
+	    (!crypto::not_after(*provider.ca_pem) || provider.ca_pem->contains("PRIVATE KEY")))
 		return refuse("ca_cert_pem must contain PEM certificates and no private key");
 	for (const auto &[key, member] : records::sso_urls)
 		if (provider.*member)

@@ -52,7 +52,7 @@ TEST_CASE("the client secret is sealed in the store")
 {
 	Sso bench;
 	const json::object created = bench.create();
-	CHECK(bench.everything_stored().find("very secret") == std::string::npos);
+	CHECK(!bench.everything_stored().contains("very secret"));
 	const auto provider = find_sso_provider(bench.store(), std::string(created.at("id").as_string()));
 	REQUIRE(provider);
 	CHECK(crypto::unseal(bench.sealing, provider->client_secret_envelope) == "very secret");

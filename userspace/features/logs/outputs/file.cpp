@@ -31,7 +31,7 @@ public:
 	}
 
 private:
-	[[nodiscard]] tl::unexpected<Error> failure(std::string_view operation) const
+	[[nodiscard]] std::unexpected<Error> failure(std::string_view operation) const
 	{
 		const int number = errno;
 		Error error = system_error(operation, settings_.path, number);
@@ -39,7 +39,7 @@ private:
 			error.what += "; use /var/log/neuwerk, or add ReadWritePaths= to neuwerkd.service";
 		if (number == ELOOP)
 			error.what += "; the file must not be a symbolic link";
-		return tl::unexpected(std::move(error));
+		return std::unexpected(std::move(error));
 	}
 
 	// Returns 0 if the file has reached its size limit.
@@ -80,7 +80,7 @@ private:
 			(void)!ftruncate(file.get(), lseek(file.get(), 0, SEEK_END) - torn_bytes);
 		if (const auto count = std::ranges::count(lines, '\n'))
 			return static_cast<std::size_t>(count);
-		return tl::unexpected(system_error("write", settings_.path, ENOSPC));
+		return std::unexpected(system_error("write", settings_.path, ENOSPC));
 	}
 
 	// Only the files before the first gap move, so a rotation that fails repeatedly deletes nothing more.

@@ -164,7 +164,7 @@ public:
 	{
 		const Result<bool> is_new = udp_.open(stop);
 		if (!is_new)
-			return tl::unexpected(is_new.error());
+			return std::unexpected(is_new.error());
 		std::string sets, message;
 		if (*is_new || clock_.now() >= templates_due_) {
 			put_set(sets, template_set_id, ipfix_templates());
@@ -176,7 +176,7 @@ public:
 		put_big_endian(message, static_cast<std::uint32_t>(unix_ms() / 1000));
 		put_big_endian(message, sequence_);
 		put_big_endian(message, settings_.domain_id);
-		return udp_.send(message + sets, stop).map([&] {
+		return udp_.send(message + sets, stop).transform([&] {
 			sequence_ += static_cast<std::uint32_t>(count);
 			return count;
 		});

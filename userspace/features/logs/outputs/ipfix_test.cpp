@@ -41,7 +41,7 @@ TEST_CASE("the sequence counts only data records, and templates repeat after the
 	CHECK(sends_templates());
 	collector.socket.reset();
 	CHECK(eventually([&] {
-		return !writer->write(records, {}).map([&](std::size_t count) { sequence += count; });
+		return !writer->write(records, {}).transform([&](std::size_t count) { sequence += count; });
 	}));
 	collector = TestCollector(SOCK_DGRAM, collector.settings.address.port);
 	CHECK(sends_templates());

@@ -26,7 +26,7 @@ public:
 		if (error == 0)
 			return 1;
 		socket_.reset();
-		return tl::unexpected(system_error("send", path_, error));
+		return std::unexpected(system_error("send", path_, error));
 	}
 
 private:

@@ -54,7 +54,7 @@ TEST_CASE_FIXTURE(TcpOutput, "records in the send buffer of a broken connection 
 	output.push({"start" + std::string(30'000, 'x')});
 	output.start();
 	for (int attempt = 0; attempt < 2; attempt++)
-		CHECK(receive_some(collector.next_connection()).find("startx") != std::string::npos);
+		CHECK(receive_some(collector.next_connection()).contains("startx"));
 	CHECK(output.status().sent == 0);
 }
 

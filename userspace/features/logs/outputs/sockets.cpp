@@ -82,9 +82,9 @@ bool Dialer::has_moved(const std::stop_token &stop) const
 	return addresses && std::ranges::count(*addresses, address_) == 0;
 }
 
-tl::unexpected<Error> Dialer::failure(std::string_view operation, int error_number) const
+std::unexpected<Error> Dialer::failure(std::string_view operation, int error_number) const
 {
-	return tl::unexpected(system_error(operation, format_node_endpoint(target_), error_number));
+	return std::unexpected(system_error(operation, format_node_endpoint(target_), error_number));
 }
 
 Result<bool> UdpSender::open(const std::stop_token &stop)
@@ -95,7 +95,7 @@ Result<bool> UdpSender::open(const std::stop_token &stop)
 	if (socket_ && !dialer_.has_moved(stop))
 		return false;
 	socket_.reset();
-	return dialer_.connect(SOCK_DGRAM, stop).map([this](Fd &&made) {
+	return dialer_.connect(SOCK_DGRAM, stop).transform([this](Fd &&made) {
 		socket_ = std::move(made);
 		sent_count_ = 0;
 		return true;

@@ -26,7 +26,7 @@ public:
 	[[nodiscard]] Result<Fd> connect(int type, const std::stop_token &stop);
 	// Returns whether the name now resolves, but not to the address of the last connection.
 	[[nodiscard]] bool has_moved(const std::stop_token &stop) const;
-	[[nodiscard]] tl::unexpected<Error> failure(std::string_view operation, int error_number) const;
+	[[nodiscard]] std::unexpected<Error> failure(std::string_view operation, int error_number) const;
 
 private:
 	const NodeEndpoint target_;

@@ -21,7 +21,7 @@ namespace {
 
 using TlsContext = std::shared_ptr<SSL_CTX>;
 
-tl::unexpected<Error> tls_failure(std::string_view what)
+std::unexpected<Error> tls_failure(std::string_view what)
 {
 	const unsigned long code = ERR_get_error();
 	ERR_clear_error();
@@ -68,7 +68,7 @@ bool expect_server(SSL *session, const std::string &name)
 
 Result<> check_tls(const TlsSettings &settings)
 {
-	return load_tls(settings).map([](const TlsContext &) {});
+	return load_tls(settings).transform([](const TlsContext &) {});
 }
 
 Result<> StreamSender::send(std::string_view bytes, const std::stop_token &stop)
@@ -164,7 +164,7 @@ bool StreamSender::await_retry(Duration timeout, const std::stop_token &stop)
 	return false;
 }
 
-tl::unexpected<Error> StreamSender::failure(std::string_view operation) const
+std::unexpected<Error> StreamSender::failure(std::string_view operation) const
 {
 	const int number = errno == 0 ? ECONNRESET : errno; // OpenSSL leaves 0 at the end of the stream.
 	return ERR_peek_error() != 0 ? tls_failure(operation) : dialer_.failure(operation, number);

@@ -33,7 +33,7 @@ private:
 	[[nodiscard]] Result<> check_open();
 	[[nodiscard]] Result<> transmit(std::string_view bytes, const std::stop_token &stop);
 	[[nodiscard]] bool await_retry(Duration timeout, const std::stop_token &stop);
-	[[nodiscard]] tl::unexpected<Error> failure(std::string_view operation) const;
+	[[nodiscard]] std::unexpected<Error> failure(std::string_view operation) const;
 
 	Dialer dialer_;
 	const std::optional<TlsSettings> tls_;

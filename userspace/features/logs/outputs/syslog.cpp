@@ -31,7 +31,7 @@ public:
 			frames += framing_ == Framing::newline ? message + '\n'
 							       : text(message.size(), ' ', message);
 		}
-		return stream_.send(frames, stop).map([&] { return records.size(); });
+		return stream_.send(frames, stop).transform([&] { return records.size(); });
 	}
 
 private:

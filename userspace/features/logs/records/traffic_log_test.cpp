@@ -98,8 +98,8 @@ TEST_CASE("a throttled source is logged without a count")
 	logging.on_batch(batch);
 	logging.flush();
 	const std::string line = SystemFiles().read(directory / "log").value();
-	CHECK(line.find(R"("throttled","verdict":"dropped_poller_busy","source_address":"10.0.0.2","rule)") !=
-	      std::string::npos);
+	CHECK(line.contains(
+		R"("throttled","verdict":"dropped_poller_busy","source_address":"10.0.0.2","rule)"));
 }
 
 TEST_CASE("records per CPU-second" * doctest::skip())

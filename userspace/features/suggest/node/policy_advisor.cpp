@@ -72,7 +72,7 @@ Result<std::shared_ptr<const RuleIndex>> PolicyAdvisor::rule_index(api::Services
 	std::string status = services.policies.policy_status();
 	if (index_ && status == indexed_status_)
 		return index_;
-	return services.policies.policy().map([&](const api::PolicyRecord &record) {
+	return services.policies.policy().transform([&](const api::PolicyRecord &record) {
 		const LargeWork work(record.document.size());
 		index_ = std::make_shared<const RuleIndex>(record);
 		indexed_status_ = std::move(status);
@@ -99,7 +99,8 @@ api::Response PolicyAdvisor::list_rules(api::Services &services, const api::Call
 
 api::Response PolicyAdvisor::list_presets(api::Services &services)
 {
-	return json_response(rule_index(services).map([](const std::shared_ptr<const RuleIndex> &index) {
+	return json_response(rule_index(services).transform([](const std::shared_ptr<const RuleIndex>
+								       &index) {
 		return boost::json::object{{"revision", index->revision}, {"items", index->presets()}};
 	}));
 }

@@ -49,14 +49,14 @@ Result<BasePolicy> base_policy(const ProposalDependencies &deps, const std::stri
 		return fail(ErrorKind::unavailable, "neuwerkd is starting");
 	const auto record = NW_TRY(deps.services.policies.policy());
 	std::string converted;
-	auto source =
-		draft.empty() ? source_of(record) : utf8_of(draft, converted).map([](std::string_view view) {
-			return std::string(view);
-		});
+	auto source = draft.empty() ? source_of(record)
+				    : utf8_of(draft, converted).transform([](std::string_view view) {
+					      return std::string(view);
+				      });
 	auto current = NW_TRY(source.and_then(std::bind_front(load_policy, std::cref(deps))));
 	if (policy::syntax_of(*source) == policy::Syntax::json)
 		source = suggest::expanded_yaml(*source, current.policy.default_policy);
-	return source.map([&](std::string &yaml) {
+	return source.transform([&](std::string &yaml) {
 		return BasePolicy{record.revision, std::move(yaml), std::move(current)};
 	});
 }

@@ -172,8 +172,7 @@ RuleIndex::Page RuleIndex::page(const Query &query, const usage::RuleCounts &cou
 		if ((!query.group.empty() && group != query.group) ||
 		    (!query.rule.empty() && row.id != query.rule) ||
 		    (!search.empty() &&
-		     lower(text(group, '/', row.id, ' ', row.match, ' ', row.description)).find(search) ==
-			     std::string::npos))
+		     !lower(text(group, '/', row.id, ' ', row.match, ' ', row.description)).contains(search)))
 			continue;
 		const usage::RuleCount count = counts.of(row.key);
 		const bool is_counted = group != model::inbound_group_id || row.action == "allow";

@@ -20,7 +20,7 @@ namespace {
 constexpr std::size_t label_limit_bytes = 63, name_limit_bytes = 253, written_limit_bytes = 2048;
 constexpr auto absent = std::string_view::npos;
 
-tl::unexpected<Error> refuse(std::string_view written, std::string_view why)
+std::unexpected<Error> refuse(std::string_view written, std::string_view why)
 {
 	return fail(ErrorKind::invalid_argument, text(quoted(written), ' ', why));
 }

@@ -78,7 +78,7 @@ TEST_CASE("a mirror of a cloud image leads to the current preset for apt")
 				   "eu-west-1.ec2.ports.ubuntu.com", "us-central1.gce.archive.ubuntu.com",
 				   "us-central1-a.gce.clouds.archive.ubuntu.com", "deb.debian.org"})
 		CHECK_MESSAGE(preset_with(mirror) == find_preset("apt-2").value(), mirror);
-	CHECK(replacement_notice(*find_preset("apt").value()).find("drops") == std::string::npos);
+	CHECK(!replacement_notice(*find_preset("apt").value()).contains("drops"));
 }
 
 TEST_CASE("the manual has the hosts, the note and the sources of each preset")
@@ -92,12 +92,12 @@ TEST_CASE("the manual has the hosts, the note and the sources of each preset")
 		for (const std::string_view host : preset.hosts)
 			list += text(list.empty() ? "`" : ", `", host, '`');
 		CAPTURE(preset.name);
-		CHECK(page.find(text("| `@", preset.name, "` | ", preset.description, " | ", list, " |")) !=
-		      std::string::npos);
-		CHECK(page.find(preset.note) != std::string::npos);
+		CHECK(page.contains(
+			text("| `@", preset.name, "` | ", preset.description, " | ", list, " |")));
+		CHECK(page.contains(preset.note));
 		CHECK(!preset.sources.empty());
 		for (const std::string_view source : preset.sources)
-			CHECK(page.find(source) != std::string::npos);
+			CHECK(page.contains(source));
 	}
 }
 
@@ -105,8 +105,8 @@ TEST_CASE("a mistyped preset is an error that lists the names")
 {
 	CHECK(parse_preset(" @PyPI ").value()->name == "pypi");
 	for (const char *written : {"@", "@pip", "@@pypi", "@pypi.org", "@pypi, @npm"})
-		CHECK(parse_preset(written).error().what.find(
-			      "is not a preset: the presets are @apt, @apt-2, @cargo") != std::string::npos);
+		CHECK(parse_preset(written).error().what.contains(
+			"is not a preset: the presets are @apt, @apt-2, @cargo"));
 }
 
 TEST_CASE("the notice of a replaced preset names the added and the dropped hosts")

@@ -39,7 +39,7 @@ TEST_CASE("a refusal names the entry that was probably meant")
 	for (const auto &row : rows) {
 		const auto read = parse_entry(row.first).and_then(check_scope);
 		REQUIRE_FALSE_MESSAGE(read, row.first);
-		CHECK_MESSAGE(read.error().what.find(row.second) != std::string::npos, read.error().what);
+		CHECK_MESSAGE(read.error().what.contains(row.second), read.error().what);
 	}
 }
 

@@ -20,14 +20,14 @@ Result<std::string> read_url_host(std::string_view host)
 	const bool has_brackets = host.starts_with('[') && host.ends_with(']');
 	if (!has_brackets && looks_like_name(host))
 		return parse_name(host);
-	return parse_address(has_brackets ? host.substr(1, host.size() - 2) : host).map(format_address);
+	return parse_address(has_brackets ? host.substr(1, host.size() - 2) : host).transform(format_address);
 }
 
 } // namespace
 
 bool looks_like_url(std::string_view written)
 {
-	return written.find(after_scheme) != std::string_view::npos;
+	return written.contains(after_scheme);
 }
 
 Result<Url> parse_url(std::string_view written)
@@ -46,7 +46,7 @@ Result<Url> parse_url(std::string_view written)
 	rest = rest.substr(0, rest.find('#'));
 	std::string_view host = rest.substr(0, rest.find_first_of("/?"));
 	rest.remove_prefix(host.size());
-	if (host.find('@') != std::string_view::npos)
+	if (host.contains('@'))
 		return refuse("has a user name or password: remove it");
 	Url url{scheme == "https",
 		{},
@@ -71,7 +71,7 @@ bool is_http_token(std::string_view written)
 {
 	constexpr std::string_view separators = "\"(),/:;<=>?@[\\]{}";
 	return !written.empty() && std::ranges::all_of(written, [&](char letter) {
-		return letter > ' ' && letter < 0x7f && separators.find(letter) == std::string_view::npos;
+		return letter > ' ' && letter < 0x7f && !separators.contains(letter);
 	});
 }
 

@@ -64,7 +64,7 @@ bool is_digest(std::string_view item)
 std::string_view ambiguous_domain(std::string_view name)
 {
 	name.remove_prefix(name.starts_with("*.") ? 2 : 0);
-	return name.starts_with('.') || name.find('*') != std::string_view::npos ? "" : name;
+	return name.starts_with('.') || name.contains('*') ? "" : name;
 }
 
 // A list that has `.name`, or a name together with its parent, distinguishes the forms itself.

@@ -21,7 +21,7 @@ CsvRows::CsvRows(std::string_view text) : rest_(text)
 		bool is_quoted = false;
 		for (const char letter : line.starts_with('#') ? "" : line) {
 			is_quoted ^= letter == '"';
-			if (!is_quoted && csv_separators.find(letter) != std::string_view::npos)
+			if (!is_quoted && csv_separators.contains(letter))
 				counts[letter]++;
 		}
 	}

@@ -18,7 +18,7 @@ namespace {
 
 constexpr std::size_t sample_limit_lines = 200, sample_limit_bytes = 4096; // of one line
 
-tl::unexpected<Error> refuse_feed(std::string why)
+std::unexpected<Error> refuse_feed(std::string why)
 {
 	return fail(ErrorKind::invalid_argument, std::move(why));
 }
@@ -28,7 +28,7 @@ tl::unexpected<Error> refuse_feed(std::string why)
 Result<std::string_view> text_of_page(std::string_view bytes, std::string &converted)
 {
 	Result<std::string_view> page = utf8_of(bytes, converted);
-	if (!page && bytes.find('\0') == std::string_view::npos)
+	if (!page && !bytes.contains('\0'))
 		page = bytes.substr(bytes.starts_with("\xef\xbb\xbf") ? 3 : 0);
 	if (page && is_blank(*page))
 		return refuse_feed("it is empty");
@@ -62,7 +62,7 @@ std::optional<Format> recognise_text(std::string_view page)
 {
 	const std::string_view start = trimmed(page);
 	if (start.starts_with('{'))
-		return start.substr(0, start.find_first_of("\n[")).find("\"cidr\"") != std::string_view::npos
+		return start.substr(0, start.find_first_of("\n[")).contains("\"cidr\"")
 			       ? std::optional(Format::spamhaus)
 			       : std::nullopt;
 	if (start.starts_with('[') && trimmed(start.substr(1)).find_first_of("{]\"") == 0)
@@ -76,8 +76,7 @@ std::optional<Format> recognise_text(std::string_view page)
 	const Format most =
 		std::ranges::max_element(votes, {}, [](const auto &vote) { return vote.second; })->first;
 	const bool has_filters = most != Format::csv && most != Format::rpz &&
-				 (start.find("\n||") != std::string_view::npos ||
-				  start.find("\n@@") != std::string_view::npos);
+				 (start.contains("\n||") || start.contains("\n@@"));
 	// That reader also takes the lines of plain lists, hosts files and dnsmasq.
 	return has_filters || votes.contains(Format::adguard) ? Format::adguard : most;
 }

@@ -49,7 +49,7 @@ void check_refusal(std::string_view page, const char *cause, std::vector<std::st
 	const auto feed = read_page(page, {.selection = std::move(selection)});
 	CAPTURE(page);
 	REQUIRE_MESSAGE(!feed, summary(feed));
-	CHECK_MESSAGE(feed.error().what.find(cause) != std::string::npos, feed.error().what);
+	CHECK_MESSAGE(feed.error().what.contains(cause), feed.error().what);
 }
 
 std::string indicator(int id, std::string_view pattern, std::string_view more = "")
@@ -314,7 +314,7 @@ TEST_CASE("any JSON is read with a selector, and its field is not guessed")
 		{"cidrs":[{"cidr":"192.0.2.0/25","tags":["OCI"]},{"cidr":"192.0.2.128/25","tags":["OSN","STORE"]}],"region":"a"},
 		{"region":"b","cidrs":[{"cidr":"198.51.100.0/24","tags":["STORE"]}]}]})";
 	CHECK(read(oracle, {"region=a", "tags=store"}) == "json: 192.0.2.128/25");
-	CHECK(read(oracle, {"zone=a"}).find("region, tags") != std::string::npos);
+	CHECK(read(oracle, {"zone=a"}).contains("region, tags"));
 	constexpr std::string_view zscaler = R"({"cloud.example":{"continent : A":{
 		"city : B":[{"range":"192.0.2.0/24","vpn":"b.example","gre":"192.0.2.9","latitude":"52"}],
 		"city : C":[{"range":"198.51.100.0/24","vpn":"","gre":""}]}}})";

@@ -53,7 +53,7 @@ std::string_view plain_item(std::string_view line)
 
 void read_plain(std::string_view list, Collector &collector)
 {
-	const bool is_squid_conf = list.starts_with("acl ") || list.find("\nacl ") != std::string_view::npos;
+	const bool is_squid_conf = list.starts_with("acl ") || list.contains("\nacl ");
 	std::set<std::string_view> acl_names;
 	for_each_line(list, collector.position, [&](std::string_view line) {
 		const std::string_view item = plain_item(line);

@@ -49,7 +49,7 @@ std::optional<Format> resolver_syntax_of(std::string_view line)
 
 void read_resolver_line(std::string_view line, Collector &collector, const TakeName &take)
 {
-	if (line.find('=') != std::string_view::npos && resolver_syntax_of(line) == Format::dnsmasq)
+	if (line.contains('=') && resolver_syntax_of(line) == Format::dnsmasq)
 		return read_dnsmasq_option(lower(words_of(line).front()), collector, take);
 	const auto words = words_of(plain_item(line));
 	if (words.size() < 2 || !parse_address(words[0].substr(0, words[0].find('%'))))
@@ -58,8 +58,7 @@ void read_resolver_line(std::string_view line, Collector &collector, const TakeN
 	for (const std::string_view name : std::span(words).subspan(1))
 		if (parse_address(name) && name != "0.0.0.0")
 			collector.skip(text(quoted(name), " is not a hostname"));
-		else if (name.find('.') == std::string_view::npos ||
-			 std::ranges::count(own_names, lower(name)) != 0)
+		else if (!name.contains('.') || std::ranges::count(own_names, lower(name)) != 0)
 			collector.ignore(text(quoted(name), " is a local name"));
 		else
 			take(name, false);

@@ -17,7 +17,7 @@ constexpr std::string_view packed_marks[] = {"\x1f\x8b", "PK\x03\x04", "\xfd\x37
 					     "BZh9"};
 constexpr std::size_t block_bytes = 1 << 16, header_limit_count = 64;
 
-tl::unexpected<Error> refuse_archive(std::string why)
+std::unexpected<Error> refuse_archive(std::string why)
 {
 	return fail(ErrorKind::invalid_argument, std::move(why));
 }

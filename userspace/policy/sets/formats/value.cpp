@@ -18,7 +18,7 @@ namespace {
 constexpr std::size_t value_limit_bytes = 8192;
 constexpr auto nowhere = std::string_view::npos;
 
-tl::unexpected<Error> invalid_value(std::string_view written, std::string_view why)
+std::unexpected<Error> invalid_value(std::string_view written, std::string_view why)
 {
 	return fail(ErrorKind::invalid_argument, text(quoted(written), ' ', why));
 }
@@ -63,7 +63,7 @@ Result<Value> parse_host(std::string_view written)
 	    !hosts::looks_like_name(written.substr(dash + 1)))
 		return parse_range(written, dash);
 	if (!hosts::looks_like_name(written))
-		return parse_network_with_mask(written).map(
+		return parse_network_with_mask(written).transform(
 			[](const Network &network) { return Value{{network}}; });
 	auto name = hosts::parse_entry(written);
 	if (name && *name != written) // IDNA can turn other characters into the digits of an address.

@@ -51,7 +51,7 @@ void FeedLine::append_to(std::string &out) const
 
 bool FeedLine::is_network() const
 {
-	return target.find('/') != std::string_view::npos;
+	return target.contains('/');
 }
 
 bool FeedLine::is_pattern() const

@@ -50,15 +50,15 @@ Result<SetFile> SetFile::open(const std::string &run_directory, bool is_writer)
 	const std::string path = text(run_directory, '/', set_file_name);
 	Fd file(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600));
 	if (!file || ftruncate(file.get(), sizeof(Layout)) != 0)
-		return tl::unexpected(system_error("create", path, errno));
+		return std::unexpected(system_error("create", path, errno));
 	if (const int error = posix_fallocate(file.get(), 0, sizeof(Header)))
-		return tl::unexpected(system_error("create", path, error));
+		return std::unexpected(system_error("create", path, error));
 	if (!is_writer) // mprotect() could make a mapping of the first descriptor writable.
 		file = Fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
 	void *start = mmap(nullptr, sizeof(Layout), is_writer ? PROT_READ | PROT_WRITE : PROT_READ,
 			   MAP_SHARED, file.get(), 0);
 	if (start == MAP_FAILED)
-		return tl::unexpected(system_error("map", path, errno));
+		return std::unexpected(system_error("map", path, errno));
 	madvise(start, sizeof(Layout), MADV_DONTDUMP);
 	madvise(start, sizeof(Layout), MADV_RANDOM);
 	return SetFile(is_writer ? std::move(file) : Fd(), start);
@@ -88,7 +88,7 @@ Result<> SetFile::reserve(const void *start, std::size_t bytes) const
 	const off_t offset = static_cast<const char *>(start) - reinterpret_cast<const char *>(memory_.get());
 	if (const int error =
 		    file_ && bytes != 0 ? posix_fallocate(file_.get(), offset, static_cast<off_t>(bytes)) : 0)
-		return tl::unexpected(system_error("enlarge", text(set_file_name, " in paths.run"), error));
+		return std::unexpected(system_error("enlarge", text(set_file_name, " in paths.run"), error));
 	return {};
 }
 

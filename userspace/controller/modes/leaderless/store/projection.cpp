@@ -18,7 +18,7 @@ std::string content_prefix(Id version)
 Result<Content> read_content(const state::Store &store, Id version)
 {
 	const std::string prefix = content_prefix(version);
-	return store.list(prefix).map([&](std::vector<state::Record> &&parts) {
+	return store.list(prefix).transform([&](std::vector<state::Record> &&parts) {
 		Content content;
 		for (state::Record &part : parts)
 			content[part.key.substr(prefix.size())] = std::move(part.value);
@@ -30,7 +30,7 @@ template <typename Value>
 Value Projection::checked(Result<Value> result)
 {
 	if (!result)
-		outcome_ = tl::unexpected(result.error());
+		outcome_ = std::unexpected(result.error());
 	return std::move(result).value_or(Value());
 }
 
@@ -81,7 +81,7 @@ void Projection::add(state::Operation operation)
 
 Result<Operations> Projection::finish()
 {
-	return outcome_.map([this] { return std::move(operations_); });
+	return outcome_.transform([this] { return std::move(operations_); });
 }
 
 } // namespace neuwerk::leaderless

@@ -13,7 +13,7 @@ void reseal(Content &content, const crypto::SealingKey &from, const crypto::Seal
 	};
 	for (auto &[record_key, value] : content)
 		// The parts of a policy revision have no slash in their keys, and no secrets.
-		if (record_key.find('/') != std::string::npos)
+		if (record_key.contains('/'))
 			value = crypto::replace_envelopes(std::move(value), move_secret);
 }
 

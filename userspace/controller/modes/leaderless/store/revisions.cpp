@@ -171,7 +171,7 @@ Result<std::optional<Item>> revision_of_unversioned(const state::Record &record,
 	auto whole = daemon::PolicyRecords(store).as_stored(static_cast<std::uint64_t>(number));
 	const auto confirmation = store.get(key::policy_confirmation);
 	if (!whole || !confirmation)
-		return tl::unexpected(whole ? confirmation.error() : whole.error());
+		return std::unexpected(whole ? confirmation.error() : whole.error());
 	Content content{{"record", record.value}};
 	content["document"] = std::move(whole->document);
 	content["yaml"] = std::move(whole->yaml);

@@ -149,7 +149,7 @@ Result<state::Index> VersionedStore::write(state::Write write)
 	local_part_ = {std::move(local), std::move(write.actor)};
 	const auto written = items.empty() ? commit_to_store(local_part_) : replica_.write(std::move(items));
 	local_part_ = {};
-	return written.map([this] { return store_.applied_index(); });
+	return written.transform([this] { return store_.applied_index(); });
 }
 
 Result<> VersionedStore::keep_displaced_policy()
@@ -161,7 +161,7 @@ Result<> VersionedStore::keep_displaced_policy()
 		kept = read(first->id).and_then([&](Content &&content) {
 			return replica_.merge({revision_of_first_policy(*first, std::move(content))});
 		});
-	return kept.map([this] { displaced_policy_ = 0; });
+	return kept.transform([this] { displaced_policy_ = 0; });
 }
 
 Result<> VersionedStore::keep_first_policy()
@@ -214,7 +214,7 @@ Result<> VersionedStore::commit_to_store(const state::Write &write)
 		is_loaded_ = false;
 		is_outcome_unknown_ = true;
 	}
-	return result.map([](state::Index) {});
+	return result.transform([](state::Index) {});
 }
 
 std::vector<Conflict> VersionedStore::conflicts() const
