@@ -78,7 +78,7 @@ export async function placed(policy: Mapping, list: Path, item: Item, validate: 
 	};
 	const start = await tryAt(usual);
 	let best = start.ownCount && usual ? await tryAt(0) : start;
-	for (let end = usual; best.ownCount < start.ownCount && end - best.rank > 1; ) {
+	for (let end = usual; best.ownCount < start.ownCount && end - best.rank > 1;) {
 		const middle = await tryAt((best.rank + end) >> 1);
 		if (middle.ownCount <= best.ownCount) best = middle;
 		else end = middle.rank;
