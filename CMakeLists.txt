@@ -1,11 +1,17 @@
 # Neuwerk: an egress firewall and NAT appliance. Each module builds one library; LAYERS lists their dependencies.
-cmake_minimum_required(VERSION 3.25)
-include(cmake/llvm.cmake)
+cmake_minimum_required(VERSION 4.4)
+include(cmake/compilers.cmake)
 project(neuwerk VERSION 0.1.0 LANGUAGES C CXX)
 
-set(CMAKE_CXX_STANDARD 20)
+# Debian's cross compiler builds for arm64.
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16 AND NOT CMAKE_CROSSCOMPILING)
+	message(FATAL_ERROR "the build needs GCC 16 or later, and ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}")
+endif()
+set(CMAKE_C_STANDARD 23)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS ON) # the packet path is written in GNU C and included by C++
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF) # No file imports a C++ module, and the scan would turn off unity builds.
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 set(nw_include_folders ${CMAKE_SOURCE_DIR}/userspace ${CMAKE_SOURCE_DIR}/bpf ${CMAKE_SOURCE_DIR})
 
@@ -14,6 +20,7 @@ option(NW_COVERAGE "instrument for gcov" OFF)
 set(NW_SANITIZE "" CACHE STRING "sanitizers for the whole build, for example address,undefined")
 
 add_compile_options(-Wall -Wextra -Wno-missing-field-initializers)
+add_compile_options(-Wno-cpp) # Debian's Abseil and doctest include <ciso646>, which warns that it is obsolete.
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)
 	add_compile_options(-fsigned-char) # as on x86-64, where the parsers are tested and fuzzed
 endif()
@@ -40,10 +47,11 @@ endif()
 
 # The packages that several modules use. A module finds the others itself.
 find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
+find_package(Python3 3.15 REQUIRED COMPONENTS Interpreter)
 # A wrapper in the PATH, such as that of pyenv, takes longer to start than many scripts take to run.
 execute_process(COMMAND ${Python3_EXECUTABLE} -c "import sys; print(sys.executable)"
 	OUTPUT_VARIABLE Python3_EXECUTABLE OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+set(nw_python_with_packages ${CMAKE_SOURCE_DIR}/build/python/bin/python3) # scripts/install-deps creates it.
 foreach(package CLI11 doctest OpenSSL PkgConfig Protobuf Threads)
 	find_package(${package} REQUIRED)
 endforeach()

@@ -2,10 +2,7 @@
 #
 # The crates are in build/crates, where scripts/install-deps puts them. The Rust part is the same in every preset
 # (optimised, not instrumented): cargo works once, in build/rust, and each build folder gets a copy.
-find_program(NW_CARGO cargo HINTS /usr/lib/rust-1.82/bin $ENV{HOME}/.cargo/bin) # Ubuntu keeps the first out of PATH.
-if(NOT NW_CARGO)
-	message(FATAL_ERROR "cargo is missing: run scripts/install-deps")
-endif()
+find_program(NW_CARGO cargo REQUIRED)
 
 function(nw_cargo)
 	set(crates ${CMAKE_SOURCE_DIR}/build/crates)
@@ -21,7 +18,7 @@ directory = "@crates@"
 
 	cmake_path(GET NW_CARGO PARENT_PATH toolchain)
 	if(NW_RUST_TARGET)
-		set(target_option --target ${NW_RUST_TARGET})
+		set(target_option --target ${NW_RUST_TARGET} --ignore-rust-version) # The cross compiler is Debian's.
 	endif()
 
 	set(patterns)

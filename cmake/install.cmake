@@ -44,7 +44,7 @@ set(site share/neuwerk/manual)
 file(GLOB_RECURSE site_sources CONFIGURE_DEPENDS docs/* console/src/manual/* monitoring/*)
 add_custom_command(
 	OUTPUT ${CMAKE_BINARY_DIR}/${site}/search/sections.js
-	COMMAND ${CMAKE_COMMAND} -E env PYTHONDONTWRITEBYTECODE=1 ${CMAKE_SOURCE_DIR}/scripts/lib/build_manual.py ${site}
+	COMMAND ${nw_python_with_packages} -B ${CMAKE_SOURCE_DIR}/scripts/lib/build_manual.py ${site}
 	DEPENDS ${site_sources} CHANGELOG.md CONTRIBUTING.md console/src/styles/base.css scripts/lib/build_manual.py
 	COMMENT "Building the manual")
 add_custom_target(manual ALL DEPENDS ${CMAKE_BINARY_DIR}/${site}/search/sections.js)

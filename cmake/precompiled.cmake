@@ -19,10 +19,12 @@ endfunction()
 # A package upgrade leaves old modification times, so ninja would keep a precompiled header that clang then refuses.
 function(nw_follow_system_headers)
 	nw_write_includes(${CMAKE_BINARY_DIR}/all_headers.hxx ${ARGN})
+	separate_arguments(flags UNIX_COMMAND "${CMAKE_CXX_FLAGS}")
 	execute_process(
-		COMMAND ${CMAKE_CXX_COMPILER} -std=c++${CMAKE_CXX_STANDARD} -pthread -M ${CMAKE_BINARY_DIR}/all_headers.hxx
+		COMMAND ${CMAKE_CXX_COMPILER} ${flags} -std=c++${CMAKE_CXX_STANDARD} -pthread -M ${CMAKE_BINARY_DIR}/all_headers.hxx
 		OUTPUT_VARIABLE dependencies COMMAND_ERROR_IS_FATAL ANY)
-	string(REGEX MATCHALL " /usr/(include|lib|bin)/[^ \n]+" headers "${dependencies}")
+	string(REGEX MATCHALL " /[^ \n]+" headers "${dependencies}")
+	list(FILTER headers EXCLUDE REGEX "/all_headers.hxx$")
 	list(SORT headers)
 	set(digests)
 	foreach(header ${headers})

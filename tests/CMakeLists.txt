@@ -1,7 +1,6 @@
 # Adds each folder of tests that span modules.
 
-set(nw_python_of_path ${Python3_EXECUTABLE})
-set(Python3_EXECUTABLE /usr/bin/python3) # It sees the modules that scripts/install-deps takes from the distribution.
+set(Python3_EXECUTABLE ${nw_python_with_packages})
 
 # nw_python_test(NAME FILE): a Python test that needs no root. It can import tests/lab and the modules of scripts/lib.
 function(nw_python_test name file)

@@ -1,7 +1,6 @@
-#!/usr/bin/python3
-"""Builds the static site of the manual from docs/ with MkDocs. Debian installs MkDocs only for its own Python.
+"""Builds the static site of the manual from docs/ with MkDocs.
 
-scripts/lib/build_manual.py OUTPUT_DIRECTORY
+build/python/bin/python3 scripts/lib/build_manual.py OUTPUT_DIRECTORY
 """
 import html
 import json

@@ -27,7 +27,7 @@ INCLUDE_FOLDERS = [Path(name) for name in ("userspace", "bpf", "cli", "tests", "
 PRECOMPILED_HEADERS = Path("build/dev/CMakeFiles/nw_headers.dir/headers.hxx")
 # The headers directly in bpf/ need the environment of a program, and this program includes them all.
 BPF_PROGRAM = Path("bpf/generic.bpf.c")
-BPF_FLAGS = ["-target", "bpf", "-xc", "-std=gnu2x", "-w", "-DNW_CAPTURES", "-D__TARGET_ARCH_x86", f"-I/usr/include/{os.uname().machine}-linux-gnu"]
+BPF_FLAGS = ["-target", "bpf", "-xc", "-std=gnu23", "-w", "-DNW_CAPTURES", "-D__TARGET_ARCH_x86", f"-I/usr/include/{os.uname().machine}-linux-gnu"]
 INCLUDE = re.compile(r'#include "(.+?)"')
 DIAGNOSTIC = re.compile(r"^(/.+?):(\d+):\d+: (warning|error): (.*)$", re.MULTILINE)
 
@@ -64,13 +64,13 @@ class Sources:
 
 def flags_of(root: Path) -> list[str]:
     """The include paths and our own definitions of every file of the preset dev, whose headers are generated first."""
-    flags = {"std": "-std=gnu++20", "quiet": "-w"} | {f"-I{root / each}": f"-I{root / each}" for each in INCLUDE_FOLDERS}
+    flags = {"std": "-std=gnu++23", "quiet": "-w"} | {f"-I{root / each}": f"-I{root / each}" for each in INCLUDE_FOLDERS}
     if (root / "CMakePresets.json").exists():
         subprocess.run(["bash", "-c", ". scripts/lib/build.sh; nw_build dev nw_proto_sources nw_fabric_proto neuwerk_skeleton"],
                        cwd=root, stdout=subprocess.DEVNULL, check=True)
         for entry in json.loads((root / "build/dev/compile_commands.json").read_text()):
             for word in shlex.split(entry["command"].replace("-isystem ", "-isystem")):
-                if word.startswith(("-I", "-isystem", "-D")):
+                if word.startswith(("-I", "-isystem", "-D", "--gcc-install-dir")):
                     flags.setdefault(word.partition("=")[0], word)
     return list(flags.values())
 

@@ -80,7 +80,6 @@ def unpack(crate, archive, into):
     """Writes the files of the archive; refuses one that reaches out of its own directory."""
     inside = directory_of(crate).name
     with tarfile.open(archive, "r:gz") as files:
-        files.extraction_filter = getattr(tarfile, "data_filter", None)  # Python 3.12 warns without one.
         for member in files.getmembers():
             parts = Path(member.name).parts
             if not parts or parts[0] != inside or ".." in parts or not (member.isfile() or member.isdir()):

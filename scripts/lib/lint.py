@@ -10,8 +10,8 @@ from clang_tidy import Finding
 OLDER_FILES = ".lintignore"
 FINDING = re.compile(r"^([^\s:]+):(\d+):(?:\d+:)? (.*)$", re.MULTILINE)
 SHELLCHECK = ["shellcheck", "--format=gcc", "--shell=bash", "--external-sources"]
-RUFF = ["build/ruff/bin/ruff", "check", "--no-cache", "--output-format=concise"]
-MYPY = ["mypy", "--strict", "--allow-untyped-calls", "--follow-imports=silent", "--scripts-are-modules",
+RUFF = ["build/python/bin/ruff", "check", "--no-cache", "--output-format=concise"]
+MYPY = ["build/python/bin/mypy", "--strict", "--allow-untyped-calls", "--follow-imports=silent", "--scripts-are-modules",
         "--cache-dir=build/mypy"]
 TSC = ["node_modules/.bin/tsc", "--project"]
 BIOME = ["node_modules/.bin/biome", "ci", "--error-on-warnings", "--colors=off"]

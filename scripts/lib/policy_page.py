@@ -2,8 +2,6 @@
 
 The table after `<!-- keys: KIND… -->` lists the keys of those kinds of object.
 """
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -2,5 +2,4 @@
 if(NW_FUZZ)
 	return()
 endif()
-set(Python3_EXECUTABLE ${nw_python_of_path}) # Its pip has installed moto.
 nw_live_programs(aws LABELS live aws)

@@ -22,7 +22,7 @@ import chart
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 
-NAMESPACE, DEBIAN_PYTHON = "nw-bench-proxy", "/usr/bin/python3"
+NAMESPACE = "nw-bench-proxy"
 BEHIND_SQUID = "127.0.0.3"  # Squid learns the destination from NAT, so its clients connect to this address.
 LARGE_MB = 10
 DISTANT, DISTANT_MB, DISTANT_PORT = "HTTP/2 download, 100 ms away", 100, 8004
@@ -268,7 +268,7 @@ def main() -> int:
     try:
         subprocess.run(["ip", "-n", NAMESPACE, "link", "set", "lo", "up"], check=True)
         environment = {**os.environ, "NW_BENCH_NAMESPACE": NAMESPACE, "NW_BIN_DIR": str(Path(options.build).resolve() / "bin")}
-        return subprocess.run(["ip", "netns", "exec", NAMESPACE, DEBIAN_PYTHON, "-B", *sys.argv], env=environment, check=False).returncode
+        return subprocess.run(["ip", "netns", "exec", NAMESPACE, sys.executable, "-B", *sys.argv], env=environment, check=False).returncode
     finally:
         subprocess.run(["ip", "netns", "delete", NAMESPACE], check=True)
 

@@ -26,7 +26,7 @@ def record(path):
 class Stored(unittest.TestCase):
     def test_the_records_keep_their_meaning(self):
         appliance = self.enterContext(Appliance("stored-history", start=False))
-        shutil.unpack_archive(FIXTURE, appliance.directory / "state")
+        shutil.unpack_archive(FIXTURE, appliance.directory / "state", filter="tar")
         appliance.start()
         oldest = appliance.ctl("history", "--verdict", "allowed", *ALL_TIMES)[-1]
         self.assertEqual((oldest["client"], oldest["address"], oldest["protocol"]), (CLIENT, FAR, "icmp"))

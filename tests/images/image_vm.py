@@ -51,7 +51,7 @@ class Seed:
         run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", self.key)
         self.public_key = self.key.with_suffix(".pub").read_text().strip()
 
-    def _write(self, label: str, files: dict[str, str]) -> "Seed":
+    def _write(self, label: str, files: dict[str, str]) -> Seed:
         for name, content in files.items():
             path = self.folder / "seed" / name
             path.parent.mkdir(parents=True, exist_ok=True)
@@ -59,18 +59,18 @@ class Seed:
         run("genisoimage", "-quiet", "-volid", label, "-joliet", "-rock", "-output", self.disk, self.folder / "seed")
         return self
 
-    def no_cloud(self, user_data: str, network_config: str, vendor_data: str = "") -> "Seed":
+    def no_cloud(self, user_data: str, network_config: str, vendor_data: str = "") -> Seed:
         meta = {"instance-id": self.folder.name, "local-hostname": self.folder.name, "public-keys": [self.public_key]}
         return self._write("cidata", {"user-data": user_data, "network-config": network_config, "meta-data": json.dumps(meta),
                                       **({"vendor-data": vendor_data} if vendor_data else {})})
 
-    def config_drive(self, user_data: str, network_data: object) -> "Seed":
+    def config_drive(self, user_data: str, network_data: object) -> Seed:
         meta = {"uuid": self.folder.name, "hostname": self.folder.name, "public_keys": {"key": self.public_key}}
         return self._write("config-2", {"openstack/latest/user_data": user_data,
                                         "openstack/latest/meta_data.json": json.dumps(meta),
                                         "openstack/latest/network_data.json": json.dumps(network_data)})
 
-    def ovf_environment(self, properties: dict[str, str]) -> "Seed":
+    def ovf_environment(self, properties: dict[str, str]) -> Seed:
         """The ISO transport of the OVF standard."""
         space = "http://schemas.dmtf.org/ovf/environment/1"
         lines = "".join(f'<Property oe:key="{key}" oe:value="{value}"/>' for key, value in properties.items())

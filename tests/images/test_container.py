@@ -7,6 +7,7 @@ import unittest
 
 import built
 from hostname_rule import MANUAL_REQUEST, check_hostname_rule, check_http_rule, fetch, with_http_rule
+import yaml
 from lab.appliance import ROOT, main, shell
 from lab.guest_site import namespace, scratch
 from lab.hosts import APPLIANCE, FAR, SERVER, TcpServer
@@ -18,9 +19,7 @@ PROXY_CAPABILITIES = ("SETUID", "SETGID", "KILL")
 
 
 def example_service():
-    """Only the system's Python has a YAML parser."""
-    convert = "import json, sys, yaml; print(json.dumps(yaml.safe_load(open(sys.argv[1]))))"
-    return json.loads(built.run("/usr/bin/python3", "-c", convert, EXAMPLE / "compose.yaml"))["services"]["neuwerk"]
+    return yaml.safe_load((EXAMPLE / "compose.yaml").read_text())["services"]["neuwerk"]
 
 
 class Container(unittest.TestCase):

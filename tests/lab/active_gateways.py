@@ -76,7 +76,7 @@ class Gateway(Machine):
     announcer: Service
     _sockets: SocketStore | None = None
 
-    def __init__(self, site: "ActiveGateways", number: int, **dataplane: Any):
+    def __init__(self, site: ActiveGateways, number: int, **dataplane: Any):
         mode = MODE or {"mode": "native" if number % 2 else "generic"}
         services = [("tcp", 179), ("udp", 3784), ("tcp", FABRIC_PORT), ("udp", FABRIC_PORT), ("tcp", 9600), ("tcp", 9601)]
         host_services = [{"proto": proto, "port": port, "side": "inside", "sources": [NODES]} for proto, port in services]

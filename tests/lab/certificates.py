@@ -20,7 +20,7 @@ class Certificate:
     key: Path
 
     @classmethod
-    def at(cls, folder: Path, name: str) -> "Certificate":
+    def at(cls, folder: Path, name: str) -> Certificate:
         return cls(folder / f"{name}.crt", folder / f"{name}.key")
 
     def fingerprint(self) -> str:
@@ -75,12 +75,12 @@ class Identity:
     """A certificate with a generated file name and subject, and with the extensions that strict verification requires."""
     _numbers = itertools.count()
 
-    def __init__(self, folder: Path, *names: str, issuer: "Identity | None" = None, days: int = 30) -> None:
+    def __init__(self, folder: Path, *names: str, issuer: Identity | None = None, days: int = 30) -> None:
         number = next(self._numbers)
         usage = "basicConstraints=critical,CA:FALSE\nkeyUsage=critical" if names else CA_EXTENSIONS
         self._made = certify(folder, str(number), issuer._made if issuer else None, names, days, subject=f"/CN=test {number}",
                              extensions=f"{usage},digitalSignature\nsubjectKeyIdentifier=hash\nauthorityKeyIdentifier=keyid:always")
         self.certificate, self.key, self.fingerprint = self._made.path, self._made.key, self._made.fingerprint()
 
-    def issue(self, *names: str, days: int = 30) -> "Identity":
+    def issue(self, *names: str, days: int = 30) -> Identity:
         return Identity(self.certificate.parent, *names, issuer=self, days=days)

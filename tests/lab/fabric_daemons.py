@@ -65,7 +65,7 @@ class Daemon(Node):
             assert self.daemon.is_running()
         return self
 
-    def take_records_of(self, other: "Daemon") -> Self:
+    def take_records_of(self, other: Daemon) -> Self:
         """Copies the store of the stopped node `other`, as if both were members of one cluster."""
         shutil.copytree(other.directory / "state", self.directory / "state",
                         ignore=shutil.ignore_patterns("fabric", "node_id", "http-tls"))

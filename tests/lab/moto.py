@@ -1,7 +1,6 @@
 """Starts moto on the loopback of a namespace, and calls it as the administrator."""
 import contextlib
 import http.client
-import os
 import re
 import sys
 import unittest
@@ -13,12 +12,11 @@ from lab.appliance import Process, eventually
 from lab.hosts import Host
 from lab.policy_server import REGION, Reply
 
-CACHE = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "neuwerk"
 PORT, ADMINISTRATOR_KEY, TIMEOUT_S = 5000, "administrator", 180
 _VERSIONS = {"ec2": "2016-11-15", "iam": "2010-05-08", "sts": "2011-06-15"}
 _HOP_HEADERS = {"server", "date", "connection", "transfer-encoding"}
 
-needs_moto = unittest.skipUnless((CACHE / "moto" / "versions").exists(), "needs moto: scripts/install-deps aws")
+needs_moto = unittest.skipUnless(Path(sys.prefix, ".installed-aws").exists(), "needs moto: scripts/install-deps aws")
 
 
 def parse(body: bytes) -> ElementTree.Element:
@@ -36,7 +34,7 @@ class Moto:
     def __init__(self, stack: contextlib.ExitStack, host: Host, log: Path):
         self._host = host
         # -P keeps tests/lab off the module path, where this file would hide the package moto.
-        process = Process(host, ["env", "-i", f"PYTHONPATH={CACHE / 'moto'}", f"NW_ADMINISTRATOR_KEY={ADMINISTRATOR_KEY}",
+        process = Process(host, ["env", "-i", f"NW_ADMINISTRATOR_KEY={ADMINISTRATOR_KEY}",
                                  "AWS_EC2_METADATA_DISABLED=true", sys.executable, "-P",
                                  Path(__file__).with_name("moto_launcher.py"), "-H", "127.0.0.1", "-p", PORT], log)
         stack.callback(process.kill)

@@ -79,7 +79,7 @@ class Neighbourhood:
         self._address, self._is_installed = address, is_installed
         self._stack = contextlib.ExitStack()
 
-    def __enter__(self) -> "Neighbourhood":
+    def __enter__(self) -> Neighbourhood:
         with contextlib.ExitStack() as stack:
             shell(f"nw_topology_down {self.prefix}")
             stack.callback(shell, f"nw_topology_down {self.prefix}")

@@ -45,7 +45,7 @@ def pack(file: Path, *entries: Path) -> None:
 def unpack(file: Path, directory: Path) -> None:
     with tarfile.open(file) as archive:
         archive.extraction_filter = lambda member, _: member  # Debian 12's Python lacks the argument `filter`.
-        archive.extractall(directory)
+        archive.extractall(directory, filter="tar")
 
 
 def state_of(node: Appliance) -> Path:

@@ -13,12 +13,12 @@ import yaml
 
 from lab.appliance import ROOT
 from lab.ec2 import Ec2
-from lab.moto import ADMINISTRATOR_KEY, CACHE
+from lab.moto import ADMINISTRATOR_KEY
 from lab.policy_server import REGION, Reply, Request, serve
 from lab.vpc import CLIENTS, POLICY, ZONES
 
 Json = dict[str, Any]
-OPENTOFU = CACHE / "opentofu"
+OPENTOFU = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "neuwerk/opentofu"
 NODE_SUBNETS = [network for network in ZONES if network != CLIENTS]
 
 needs_tofu = unittest.skipUnless((OPENTOFU / "versions").exists(), "needs OpenTofu: install micromamba, then scripts/install-deps aws")

@@ -74,7 +74,7 @@ def _remove(host: Host) -> None:
 class Gateway(Appliance):
     """An instance that runs neuwerkd on its one card."""
 
-    def __init__(self, vpc: "Vpc", name: str, address: str, mode: str, **dataplane: Any):
+    def __init__(self, vpc: Vpc, name: str, address: str, mode: str, **dataplane: Any):
         super().__init__(f"{vpc.name}-{name}", "one-arm", start=False, **{
             "ports": [{"interface": "eth0", "side": "both", "mode": mode}], "flow_lines": 1 << 16, "host_services": [{"proto": "icmp"}], **dataplane})
         self.vpc, self.name, self.address, self.public, self.mac = vpc, name, address, public_of(address), mac_of(address)

@@ -27,7 +27,7 @@ HERE = Path(__file__).parent
 
 def unpack_state(archive: Path, node: Daemon) -> None:
     with tarfile.open(archive) as packed:
-        packed.extractall(node.directory / "state")
+        packed.extractall(node.directory / "state", filter="tar")
 
 
 def give_policy_file(node: Daemon, port: int) -> None:

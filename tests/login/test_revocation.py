@@ -19,10 +19,10 @@ class Holder(UserAgent):
         self.cookies["firewall.example"]["neuwerk_auth"] = token
 
     @classmethod
-    def person(cls, node: Daemon, name: str, ttl: str = "1h") -> "Holder":
+    def person(cls, node: Daemon, name: str, ttl: str = "1h") -> Holder:
         return cls(node, node.api("POST", "/api/v1/local/tokens", {"sub": name, "roles": ["admin"], "ttl": ttl})[1]["token"])
 
-    def create(self, name: str) -> "Holder":
+    def create(self, name: str) -> Holder:
         account = self.request(ACCOUNTS, "POST", {"name": name, "role": "admin"}).json()["id"]
         made = self.request(f"{ACCOUNTS}/{account}/tokens", "POST", {"name": name, "ttl": "365d"}).json()
         return Holder(self.nodes[0], made["token"], made["token_meta"])

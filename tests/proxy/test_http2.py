@@ -189,7 +189,7 @@ class WebSocket(EngineTest):
             async with websockets.serve(mirror, SERVER, 0, ssl=self.server_context()) as server:
                 port = self.host.forward(server.sockets[0].getsockname()[1])
                 async with websockets.connect(f"wss://{NAME}/chat", host="127.0.0.1", port=port, ssl=self.client_context(),
-                                              server_hostname=NAME) as client:
+                                              server_hostname=NAME, proxy=None) as client:
                     for message in ("text", os.urandom(500_000)):
                         await client.send(message)
                         self.assertTrue(await client.recv() == message)

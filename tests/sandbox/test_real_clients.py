@@ -37,7 +37,7 @@ class RealClients(WorkstationTest):
         publish_all(web, FILES)
         subprocess.run(["sh", "-ec", PREPARE], cwd=cls.folder, check=True, capture_output=True)
         (cls.folder / "bin").mkdir()
-        shutil.copy(ROOT / "build/uv/bin/uv", cls.folder / "bin")
+        shutil.copy(ROOT / "build/python/bin/uv", cls.folder / "bin")
         shutil.copy(Path(__file__).with_name("install.sh"), cls.folder)
         for name in ("go", "node", "npm", "mvn"):
             (cls.folder / "bin" / name).symlink_to(shutil.which(name))

@@ -45,7 +45,8 @@ class InstallDeps(Pretence):
             self.pretend(f"bin/{name}", f'echo "{name} $*" >>"$FOLDER/asked"')
         self.pretend("scripts/lib/fetch_crates.py", "echo crates fetched")
         self.pretend("scripts/lib/fetch_npm.sh", "exit 0")
-        self.pretend("scripts/lib/fetch_wheel.sh", "exit 0")
+        self.pretend("scripts/lib/fetch_python.sh", 'echo "Python: $*"')
+        self.pretend("scripts/lib/check_toolchain.sh", "exit 0")
         self.pretend("scripts/lib/fetch_glewlwyd.sh", "exit 0")
         self.pretend("scripts/lib/fetch_kernels.sh", "exit 0")
         self.pretend("scripts/lib/fetch_promtool.sh", "exit 0")
@@ -75,7 +76,7 @@ class InstallDeps(Pretence):
 
     def test_each_group_installs_what_it_needs_and_no_word_everything(self) -> None:
         only = {"nginx-light": ["bench", "test"], "etcd-server": ["bench"], "clang-format-16": ["test"],
-                "nftables": ["test", "bench"], "cmake": ["demo", "test", "bench"]}
+                "nftables": ["test", "bench"], "ninja-build": ["demo", "test", "bench"]}
         for package, groups in only.items():
             for words in (["demo"], ["test"], ["bench"], ["demo", "test"], []):
                 (self.folder / "asked").unlink(missing_ok=True)
@@ -84,7 +85,7 @@ class InstallDeps(Pretence):
                 self.assertEqual(package in self.asked(), not words or bool(set(words) & set(groups)), (package, words))
 
     def test_each_distribution_gets_its_own_names(self) -> None:
-        for release, name in (("bookworm", "clang-16"), ("trixie", "clang-19"), ("noble", "libconfig9")):
+        for release, name in (("bookworm", "clang-16"), ("trixie", "clang-17"), ("noble", "libconfig9")):
             self.assertIn(name, self.install("test", missing=name, release=release).stdout)
         self.assertNotIn("bpftool", self.install("demo", missing="bpftool", release="noble").stdout)
 

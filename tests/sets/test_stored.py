@@ -39,7 +39,7 @@ class Stored(unittest.TestCase):
     def setUp(self) -> None:
         self.appliance = self.enterContext(serving())
         self.state = self.appliance.directory / "state"
-        shutil.unpack_archive(FIXTURE, self.state)
+        shutil.unpack_archive(FIXTURE, self.state, filter="tar")
 
     def assert_enforced(self) -> None:
         eventually(lambda: reaches(self.appliance.client, LISTED, patience_s=SHUT_S), "the listed address is allowed")
@@ -55,7 +55,7 @@ class Stored(unittest.TestCase):
 
     def test_the_records_of_feature_level_7_keep_their_meaning(self) -> None:
         shutil.rmtree(self.state / "store")
-        shutil.unpack_archive(FIXTURE.with_name("level-7.tar.xz"), self.state)
+        shutil.unpack_archive(FIXTURE.with_name("level-7.tar.xz"), self.state, filter="tar")
         self.appliance.start()
         self.assertTrue(self.appliance.ctl("feed", "show", "partners")["include_subdomains"])
         await_forward(self.appliance, OTHER, LISTED)

@@ -23,7 +23,7 @@ class Lint(unittest.TestCase):
         self.tree = Path(self.enterContext(tempfile.TemporaryDirectory()))
         os.environ["XDG_CACHE_HOME"] = str(self.tree / "cache")
         (self.tree / "build").mkdir()
-        (self.tree / "build/ruff").symlink_to(ROOT / "build/ruff")
+        (self.tree / "build/python").symlink_to(ROOT / "build/python")
         self.files = {name: (ROOT / name).read_text() for name in (".clang-tidy", "ruff.toml")}
 
     def lint(self, changes: dict[str, str], only: set[Path] | None = None) -> dict[str, str]:
@@ -73,7 +73,7 @@ class Lint(unittest.TestCase):
         self.assertIn("noDangerouslySetInnerHtml", found["biome"])
 
     def test_a_linter_that_is_missing_is_a_finding(self) -> None:
-        (self.tree / "build/ruff").unlink()
+        (self.tree / "build/python").unlink()
         self.assertEqual(list(self.lint({"a.py": "pass\n"}).values()), ["is missing: scripts/install-deps test"])
 
 

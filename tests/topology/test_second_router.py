@@ -62,7 +62,7 @@ class SecondRouter(LiveTest):
     def test_the_stored_option_opens_only_the_packets_of_its_rule(self):
         self.appliance.stop()
         shutil.rmtree(self.appliance.directory / "state/store")
-        shutil.unpack_archive(FIXTURE, self.appliance.directory / "state")
+        shutil.unpack_archive(FIXTURE, self.appliance.directory / "state", filter="tar")
         self.appliance.start()
         self.assertTrue(pings(self.branch, CLIENT, "-I", BRANCH, "-w", 10))
         self.assertIsNone(seen_as(self.branch, CLIENT, FORWARDED, BRANCH))

@@ -189,7 +189,7 @@ class Protocols(Volume, ServiceTest):
             async with websockets.serve(mirror, sock=listener, ssl=server_context(self.leaf)):
                 for address in ADDRESSES:
                     async with websockets.connect(f"wss://{NAME}:{CHAT}/chat", sock=self.dial(CHAT, address), server_hostname=NAME,
-                                                  ssl=ssl.create_default_context(cafile=self.ca.path)) as client:
+                                                  ssl=ssl.create_default_context(cafile=self.ca.path), proxy=None) as client:
                         for message in ("text", os.urandom(500_000)):
                             await client.send(message)
                             self.assertTrue(await client.recv() == message)
