@@ -21,6 +21,8 @@ set(NW_SANITIZE "" CACHE STRING "sanitizers for the whole build, for example add
 
 add_compile_options(-Wall -Wextra -Wno-missing-field-initializers)
 add_compile_options(-Wno-cpp) # Debian's Abseil and doctest include <ciso646>, which warns that it is obsolete.
+# A GCC that was built for an old glibc lacks these. Its timed waits would then use the wall clock, and hang after a step back.
+add_compile_definitions(_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1 _GLIBCXX_USE_PTHREAD_MUTEX_CLOCKLOCK=1)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)
 	add_compile_options(-fsigned-char) # as on x86-64, where the parsers are tested and fuzzed
 endif()
