@@ -11,4 +11,4 @@ add_custom_command(
 	COMMENT "commands of neuwerkctl")
 target_sources(nw_cli_parser PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/declarations.cpp)
 # It runs once, and optimising one function of that size takes the compiler long.
-set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/declarations.cpp PROPERTIES COMPILE_OPTIONS -O0)
+set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/declarations.cpp PROPERTIES COMPILE_OPTIONS -O0 SKIP_PRECOMPILE_HEADERS ON)

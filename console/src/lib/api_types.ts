@@ -5,143 +5,20 @@ export type Flows = Flow[];
  * allow, deny or reject, in any case
  */
 export type PolicyAction = string;
-/**
- * Feeds whose entries are in the set, as shown by neuwerkctl feed list.
- *
- * @minItems 1
- */
 export type PolicySetIds = [string, ...string[]];
 /**
- * Source networks. 0.0.0.0/0 matches every IPv4 client on the inside, and ::/0 every IPv6 client.
+ * networks of IPv4 or IPv6
  */
 export type PolicyPrefixes = string[];
-/**
- * Individual source addresses.
- */
 export type PolicyAddresses = string[];
-/**
- * Sets whose addresses are sources.
- *
- * @minItems 1
- */
-export type PolicySetIds1 = [string, ...string[]];
-/**
- * allow, deny or reject, in any case
- */
-export type PolicyAction1 = string;
-/**
- * Destination networks. The destination must be in this list, in dst_ips or in dst_sets.
- */
-export type PolicyPrefixes1 = string[];
-/**
- * Destination addresses. The destination must be in this list, in dst_cidrs or in dst_sets.
- */
-export type PolicyAddresses1 = string[];
-/**
- * Sets of destination addresses and hostnames. Together with hosts, only their addresses count.
- *
- * @minItems 1
- */
-export type PolicySetIds2 = [string, ...string[]];
-/**
- * TCP or UDP source ports.
- */
 export type PolicyPorts = (number | string)[];
-/**
- * TCP or UDP destination ports, such as 443 or the quoted range '8000-8099'.
- */
-export type PolicyPorts1 = (number | string)[];
-/**
- * Sets of ports that extend src_ports.
- *
- * @minItems 1
- */
-export type PolicySetIds3 = [string, ...string[]];
-/**
- * Sets of ports that extend dst_ports.
- *
- * @minItems 1
- */
-export type PolicySetIds4 = [string, ...string[]];
-/**
- * ICMP types. Ping is 8, or 128 with proto: icmpv6. With proto: any, these are IPv4 types. ICMP errors about an allowed flow need no rule.
- */
 export type PolicyOctets = number[];
-/**
- * ICMP codes. Ping uses 0.
- */
-export type PolicyOctets1 = number[];
 /**
  * a regular expression, a list of names, or both in an object
  */
 export type PolicyTlsName = string | [string, ...string[]] | PolicyNameMatch;
-/**
- * The name must be in this list.
- */
 export type PolicyTexts = string[];
-/**
- * Matches a host in this list.
- */
-export type PolicyTexts1 = string[];
-/**
- * HTTP methods, such as GET or POST.
- */
 export type PolicyNames = string[];
-/**
- * Matches a path in this list.
- */
-export type PolicyTexts2 = string[];
-/**
- * Matches a path by prefix, as an alternative to exact and regex.
- */
-export type PolicyTexts3 = string[];
-/**
- * Parameters that must all be present.
- */
-export type PolicyNames1 = string[];
-/**
- * Headers that must all be present.
- */
-export type PolicyNames2 = string[];
-/**
- * Headers that must all be absent.
- */
-export type PolicyNames3 = string[];
-/**
- * In an allow rule, the same as require_absent. A deny rule cannot have it.
- */
-export type PolicyNames4 = string[];
-/**
- * Sets that extend from. They can have feeds, but no hostnames.
- *
- * @minItems 1
- */
-export type PolicySetIds5 = [string, ...string[]];
-/**
- * Ports that the client connects to.
- */
-export type PolicyPorts2 = (number | string)[];
-/**
- * Addresses that the client connects to.
- */
-export type PolicyPrefixes2 = string[];
-/**
- * allow, deny or reject, in any case
- */
-export type PolicyAction2 = string;
-export type PolicyAddresses2 = string[];
-export type PolicyNames5 = string[];
-export type PolicyOctets2 = number[];
-export type PolicyPorts3 = (number | string)[];
-/**
- * networks of IPv4 or IPv6
- */
-export type PolicyPrefixes3 = string[];
-/**
- * @minItems 1
- */
-export type PolicySetIds6 = [string, ...string[]];
-export type PolicyTexts4 = string[];
 export type ServiceAccountTokens = ServiceAccountToken[];
 export type ServiceAccounts = ServiceAccount[];
 
@@ -220,7 +97,7 @@ export interface ApiSchemas {
 	PerformanceModeUpdate?: PerformanceModeUpdate;
 	Policy?: Policy;
 	PolicyAction?: PolicyAction;
-	PolicyAddresses?: PolicyAddresses2;
+	PolicyAddresses?: PolicyAddresses;
 	PolicyDiagnostic?: PolicyDiagnostic;
 	PolicyDifference?: PolicyDifference;
 	PolicyEdit?: PolicyEdit;
@@ -238,14 +115,14 @@ export interface ApiSchemas {
 	PolicyKubernetesSource?: PolicyKubernetesSource;
 	PolicyLabels?: PolicyLabels;
 	PolicyLint?: PolicyLint;
-	PolicyMatch?: PolicyMatch1;
+	PolicyMatch?: PolicyMatch;
 	PolicyNameMatch?: PolicyNameMatch;
-	PolicyNames?: PolicyNames5;
+	PolicyNames?: PolicyNames;
 	PolicyNodeSelector?: PolicyNodeSelector;
-	PolicyOctets?: PolicyOctets2;
+	PolicyOctets?: PolicyOctets;
 	PolicyPodSelector?: PolicyPodSelector;
-	PolicyPorts?: PolicyPorts3;
-	PolicyPrefixes?: PolicyPrefixes3;
+	PolicyPorts?: PolicyPorts;
+	PolicyPrefixes?: PolicyPrefixes;
 	PolicyProposal?: PolicyProposal;
 	PolicyRegexes?: PolicyRegexes;
 	PolicyReplay?: PolicyReplay;
@@ -253,14 +130,14 @@ export interface ApiSchemas {
 	PolicyRule?: PolicyRule;
 	PolicySet?: PolicySet;
 	PolicySetEntry?: PolicySetEntry;
-	PolicySetIds?: PolicySetIds6;
+	PolicySetIds?: PolicySetIds;
 	PolicySource?: PolicySource;
-	PolicySources?: PolicySources2;
+	PolicySources?: PolicySources;
 	PolicyStatus?: PolicyStatus;
 	PolicyTelemetry?: PolicyTelemetry;
 	PolicyTest?: PolicyTest;
 	PolicyTestRun?: PolicyTestRun;
-	PolicyTexts?: PolicyTexts4;
+	PolicyTexts?: PolicyTexts;
 	PolicyTls?: PolicyTls;
 	PolicyTlsName?: PolicyTlsName;
 	PolicyValues?: PolicyValues;
@@ -434,7 +311,6 @@ export interface AuditFindings {
 	node_errors: NodeError[];
 	nodes_queried: number;
 	nodes_responded: number;
-	minItems?: 0;
 }
 export interface NodeError {
 	/**
@@ -673,9 +549,15 @@ export interface Fabric {
 	key_is_trusted: boolean;
 	compression: boolean;
 	members_up: number;
-	refused: {};
-	seeds: {}[];
-	keys: {}[];
+	refused: {
+		[k: string]: unknown;
+	};
+	seeds: {
+		[k: string]: unknown;
+	}[];
+	keys: {
+		[k: string]: unknown;
+	}[];
 	members: FabricMember[];
 }
 export interface FabricMember {
@@ -688,7 +570,9 @@ export interface FabricMember {
 	version: string;
 	endpoint: string;
 	transports: string[];
-	listeners: {}[];
+	listeners: {
+		[k: string]: unknown;
+	}[];
 	answers_udp: boolean | null;
 	signer: string;
 	clock_offset_ms: number | null;
@@ -852,7 +736,9 @@ export interface DataPlane {
 	 * of its EC2 instance, with cloud.aws.report_instance
 	 */
 	instance_id: string | null;
-	node_status: {};
+	node_status: {
+		[k: string]: unknown;
+	};
 	epoch: number;
 	relay: boolean;
 	has_data_ports: boolean;
@@ -895,7 +781,9 @@ export interface DeliveryProgress {
 	/**
 	 * at most 100, the gravest first
 	 */
-	missing: {}[];
+	missing: {
+		[k: string]: unknown;
+	}[];
 	warnings: string[];
 	/**
 	 * a member that did not answer
@@ -1019,7 +907,9 @@ export interface Error {
 	/**
 	 * the claims of a refused SSO login
 	 */
-	claims?: {};
+	claims?: {
+		[k: string]: unknown;
+	};
 	/**
 	 * with Error and Timestamp, only from /reload and /api/v1/config
 	 */
@@ -1056,9 +946,6 @@ export interface ExplainRequest {
 export interface FabricInfo {
 	generated_at: string;
 	external_url: string;
-	/**
-	 * @maxItems 0
-	 */
 	nodes: [];
 	warnings: string[];
 	fabrics: Fabric[];
@@ -1194,7 +1081,6 @@ export interface HistoryPage {
 	nodes_responded: number;
 	next: string | null;
 	items: HistoryRecord[];
-	minItems?: 0;
 }
 export interface HistoryRecord {
 	time: string;
@@ -1283,7 +1169,7 @@ export interface InterceptCaStatus {
 	/**
 	 * null until it is set
 	 */
-	source: ("local" | "cluster") | null;
+	source: "local" | "cluster" | null;
 	/**
 	 * SHA-256 of the PEM text, in hex
 	 */
@@ -1332,6 +1218,9 @@ export interface MemberLabels {
 	version: string;
 }
 export interface MemberRemove {
+	/**
+	 * @default false
+	 */
 	force?: boolean | null;
 }
 export interface MintedServiceAccountToken {
@@ -1366,11 +1255,11 @@ export interface NamedPolicy {
 	/**
 	 * Default match_dns_binding for all rules.
 	 */
-	match_dns_binding?: ("strict" | "loose") | null;
+	match_dns_binding?: "strict" | "loose" | null;
 	/**
 	 * Order in which the DNS proxy evaluates a query.
 	 */
-	dns_order?: ("packet" | "first_group") | null;
+	dns_order?: "packet" | "first_group" | null;
 	/**
 	 * Named sets that groups and rules refer to. An API client that omits this key inherits the current sets.
 	 */
@@ -1394,33 +1283,14 @@ export interface NamedPolicy {
 	 */
 	tests?: PolicyTest[];
 	/**
-	 * @deprecated
 	 * Removed. Set mode on a group or rule.
+	 * @deprecated
 	 */
 	mode?: null;
 	/**
 	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `NamedPolicy`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
 	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| number
-		| null
-		| PolicyAction
-		| "strict"
-		| "loose"
-		| "packet"
-		| "first_group"
-		| PolicySet[]
-		| NamedPolicyGroup[]
-		| PolicyInboundRule[]
-		| PolicyInjectionRule[]
-		| PolicyTest[]
-		| undefined;
+	[k: `x-${string}`]: unknown;
 }
 export interface PolicySet {
 	/**
@@ -1439,23 +1309,14 @@ export interface PolicySet {
 	 * Addresses, networks, ranges and hostnames, or else ports and port ranges.
 	 */
 	entries?: (string | number | PolicySetEntry)[];
+	/**
+	 * Feeds whose entries are in the set, as shown by neuwerkctl feed list.
+	 */
 	feeds?: PolicySetIds;
 	/**
 	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `PolicySet`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
 	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| string
-		| null
-		| boolean
-		| (string | number | PolicySetEntry)[]
-		| PolicySetIds
-		| undefined;
+	[k: `x-${string}`]: unknown;
 }
 export interface PolicySetEntry {
 	/**
@@ -1472,18 +1333,8 @@ export interface PolicySetEntry {
 	description?: string | null;
 	/**
 	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `PolicySetEntry`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
 	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| string
-		| number
-		| null
-		| undefined;
+	[k: `x-${string}`]: unknown;
 }
 export interface NamedPolicyGroup {
 	/**
@@ -1505,7 +1356,10 @@ export interface NamedPolicyGroup {
 	/**
 	 * Mode of the group's rules and its default_action. In audit mode, a deny is reported and the traffic passes.
 	 */
-	mode?: ("audit" | "enforce") | null;
+	mode?: "audit" | "enforce" | null;
+	/**
+	 * Clients in the group. A client must be in one of the lists. At least one list needs an entry.
+	 */
 	sources: PolicySources;
 	/**
 	 * Rules of the group. The first matching rule decides.
@@ -1518,65 +1372,40 @@ export interface NamedPolicyGroup {
 	/**
 	 * With deny, the entries of all threat feeds are denied before the first rule of the group.
 	 */
-	threat_action?: ("alert" | "deny") | null;
+	threat_action?: "alert" | "deny" | null;
 	/**
 	 * With true, hosts also applies to clients that resolve names elsewhere.
 	 */
 	any_resolver?: boolean | null;
 	/**
 	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `NamedPolicyGroup`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
 	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| string
-		| null
-		| boolean
-		| number
-		| "audit"
-		| "enforce"
-		| PolicySources
-		| PolicyRule[]
-		| "alert"
-		| "deny"
-		| undefined;
+	[k: `x-${string}`]: unknown;
 }
 /**
- * Clients in the group. A client must be in one of the lists. At least one list needs an entry.
+ * at least one source
  */
 export interface PolicySources {
+	/**
+	 * Source networks. 0.0.0.0/0 matches every IPv4 client on the inside, and ::/0 every IPv6 client.
+	 */
 	cidrs?: PolicyPrefixes;
+	/**
+	 * Individual source addresses.
+	 */
 	ips?: PolicyAddresses;
-	sets?: PolicySetIds1;
+	/**
+	 * Sets whose addresses are sources.
+	 */
+	sets?: PolicySetIds;
 	/**
 	 * Pods or nodes of a Kubernetes cluster.
 	 */
 	kubernetes?: PolicyKubernetesSource[];
 	/**
 	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `PolicySources`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
-	 *
-	 * This interface was referenced by `PolicySources1`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
-	 *
-	 * This interface was referenced by `PolicySources2`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
 	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| PolicyPrefixes
-		| PolicyAddresses
-		| PolicySetIds1
-		| PolicyKubernetesSource[]
-		| undefined;
+	[k: `x-${string}`]: unknown;
 }
 /**
  * either pod_selector or node_selector
@@ -1596,19 +1425,8 @@ export interface PolicyKubernetesSource {
 	node_selector?: PolicyNodeSelector | null;
 	/**
 	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `PolicyKubernetesSource`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
 	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| string
-		| PolicyPodSelector
-		| null
-		| PolicyNodeSelector
-		| undefined;
+	[k: `x-${string}`]: unknown;
 }
 export interface PolicyPodSelector {
 	/**
@@ -1621,18 +1439,8 @@ export interface PolicyPodSelector {
 	match_labels?: PolicyLabels | null;
 	/**
 	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `PolicyPodSelector`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
 	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| string
-		| PolicyLabels
-		| null
-		| undefined;
+	[k: `x-${string}`]: unknown;
 }
 export interface PolicyLabels {
 	[k: string]: string;
@@ -1644,17 +1452,8 @@ export interface PolicyNodeSelector {
 	match_labels?: PolicyLabels | null;
 	/**
 	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `PolicyNodeSelector`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
 	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| PolicyLabels
-		| null
-		| undefined;
+	[k: `x-${string}`]: unknown;
 }
 export interface PolicyRule {
 	/**
@@ -1673,11 +1472,14 @@ export interface PolicyRule {
 	 * Rules with lower values are evaluated first.
 	 */
 	priority?: number | null;
-	action: PolicyAction1;
+	/**
+	 * Action for matching traffic.
+	 */
+	action: PolicyAction;
 	/**
 	 * In an enforcing group, a deny in audit mode only reports, and the other rules decide.
 	 */
-	mode?: ("audit" | "enforce") | null;
+	mode?: "audit" | "enforce" | null;
 	/**
 	 * With true, a deny in audit mode allows what it matches, although its group enforces.
 	 */
@@ -1693,35 +1495,22 @@ export interface PolicyRule {
 	/**
 	 * Applies to rules with dns_hostname and other selectors. With strict, the selectors match only addresses that the rule's hostnames resolved to. With loose, they match any address.
 	 */
-	match_dns_binding?: ("strict" | "loose") | null;
+	match_dns_binding?: "strict" | "loose" | null;
 	/**
 	 * Time from which the rule matches nothing.
 	 */
 	expires?: string | null;
+	/**
+	 * Selectors that traffic must match. {} matches everything.
+	 */
 	match: PolicyMatch;
 	/**
 	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `PolicyRule`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
 	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| string
-		| null
-		| boolean
-		| number
-		| "audit"
-		| "enforce"
-		| "strict"
-		| "loose"
-		| PolicyMatch
-		| undefined;
+	[k: `x-${string}`]: unknown;
 }
 /**
- * Selectors that traffic must match. {} matches everything.
+ * lists are OR, keys are AND
  */
 export interface PolicyMatch {
 	/**
@@ -1732,13 +1521,20 @@ export interface PolicyMatch {
 	 * With true, an internal rule also allows replies whose request took another router.
 	 */
 	asymmetric?: boolean | null;
-	dst_cidrs?: PolicyPrefixes1;
-	dst_ips?: PolicyAddresses1;
-	dst_sets?: PolicySetIds2;
+	/**
+	 * Destination networks. The destination must be in this list, in dst_ips or in dst_sets.
+	 */
+	dst_cidrs?: PolicyPrefixes;
+	/**
+	 * Destination addresses. The destination must be in this list, in dst_cidrs or in dst_sets.
+	 */
+	dst_ips?: PolicyAddresses;
+	/**
+	 * Sets of destination addresses and hostnames. Together with hosts, only their addresses count.
+	 */
+	dst_sets?: PolicySetIds;
 	/**
 	 * Hostnames (FQDNs) and wildcards, such as api.example.com, '*.example.com' or .example.com, and presets such as '@pypi'.
-	 *
-	 * @minItems 1
 	 */
 	hosts?: [string, ...string[]];
 	/**
@@ -1748,53 +1544,45 @@ export interface PolicyMatch {
 	/**
 	 * IP protocol, or a list such as tcp, udp]. ESP and GRE pass only by a rule that names them. Without types and codes, a deny of icmp matches all types. An allow matches types 0, 3 and 11 with codes 0 and 4, which excludes ping. icmpv6 matches all types, and so does icmp in a list with other protocols.
 	 */
-	proto?: (string | number | [string | number, ...(string | number)[]]) | null;
+	proto?: string | number | [string | number, ...(string | number)[]] | null;
+	/**
+	 * TCP or UDP source ports.
+	 */
 	src_ports?: PolicyPorts;
-	dst_ports?: PolicyPorts1;
-	src_port_sets?: PolicySetIds3;
-	dst_port_sets?: PolicySetIds4;
+	/**
+	 * TCP or UDP destination ports, such as 443 or the quoted range '8000-8099'.
+	 */
+	dst_ports?: PolicyPorts;
+	/**
+	 * Sets of ports that extend src_ports.
+	 */
+	src_port_sets?: PolicySetIds;
+	/**
+	 * Sets of ports that extend dst_ports.
+	 */
+	dst_port_sets?: PolicySetIds;
+	/**
+	 * ICMP types. Ping is 8, or 128 with proto: icmpv6. With proto: any, these are IPv4 types. ICMP errors about an allowed flow need no rule.
+	 */
 	icmp_types?: PolicyOctets;
-	icmp_codes?: PolicyOctets1;
+	/**
+	 * ICMP codes. Ping uses 0.
+	 */
+	icmp_codes?: PolicyOctets;
 	/**
 	 * Properties of a TLS connection or its HTTP requests. Such a rule matches only TCP.
 	 */
 	tls?: PolicyTls | null;
 	/**
 	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `PolicyMatch`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
-	 *
-	 * This interface was referenced by `PolicyMatch1`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
 	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| boolean
-		| null
-		| PolicyPrefixes1
-		| PolicyAddresses1
-		| PolicySetIds2
-		| [string, ...string[]]
-		| string
-		| number
-		| [string | number, ...(string | number)[]]
-		| PolicyPorts
-		| PolicyPorts1
-		| PolicySetIds3
-		| PolicySetIds4
-		| PolicyOctets
-		| PolicyOctets1
-		| PolicyTls
-		| undefined;
+	[k: `x-${string}`]: unknown;
 }
 export interface PolicyTls {
 	/**
 	 * metadata matches on the handshake. intercept matches on decrypted traffic and accepts only the http selector.
 	 */
-	mode?: ("metadata" | "intercept") | null;
+	mode?: "metadata" | "intercept" | null;
 	/**
 	 * Server name (SNI) that the client sends. A client can send any name to any address, so an allow rule also needs hosts or a destination.
 	 */
@@ -1822,34 +1610,20 @@ export interface PolicyTls {
 	/**
 	 * What a rule about the certificate does when TLS 1.3 hides it.
 	 */
-	tls13_uninspectable?: ("allow" | "deny" | "probe") | null;
+	tls13_uninspectable?: "allow" | "deny" | "probe" | null;
 	/**
 	 * HTTP request and response selectors. Requires mode: intercept.
 	 */
 	http?: PolicyHttp | null;
 	/**
 	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `PolicyTls`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
 	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| "metadata"
-		| "intercept"
-		| null
-		| PolicyTlsName
-		| string
-		| string[]
-		| "allow"
-		| "deny"
-		| "probe"
-		| PolicyHttp
-		| undefined;
+	[k: `x-${string}`]: unknown;
 }
 export interface PolicyNameMatch {
+	/**
+	 * The name must be in this list.
+	 */
 	exact?: PolicyTexts;
 	/**
 	 * The name must match this pattern, in addition to exact.
@@ -1857,18 +1631,8 @@ export interface PolicyNameMatch {
 	regex?: string | null;
 	/**
 	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `PolicyNameMatch`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
 	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| PolicyTexts
-		| string
-		| null
-		| undefined;
+	[k: `x-${string}`]: unknown;
 }
 export interface PolicyHttp {
 	/**
@@ -1881,24 +1645,17 @@ export interface PolicyHttp {
 	response?: PolicyHttpResponse | null;
 	/**
 	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `PolicyHttp`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
 	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| PolicyHttpRequest
-		| null
-		| PolicyHttpResponse
-		| undefined;
+	[k: `x-${string}`]: unknown;
 }
 export interface PolicyHttpRequest {
 	/**
 	 * Host of the request.
 	 */
 	host?: PolicyHttpHost | null;
+	/**
+	 * HTTP methods, such as GET or POST.
+	 */
 	methods?: PolicyNames;
 	/**
 	 * Path of the request.
@@ -1914,68 +1671,46 @@ export interface PolicyHttpRequest {
 	headers?: PolicyHttpHeaders | null;
 	/**
 	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `PolicyHttpRequest`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
 	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| PolicyHttpHost
-		| null
-		| PolicyNames
-		| PolicyHttpPath
-		| PolicyHttpQuery
-		| PolicyHttpHeaders
-		| undefined;
+	[k: `x-${string}`]: unknown;
 }
 export interface PolicyHttpHost {
-	exact?: PolicyTexts1;
+	/**
+	 * Matches a host in this list.
+	 */
+	exact?: PolicyTexts;
 	/**
 	 * Matches a host by pattern, as an alternative to exact.
 	 */
 	regex?: string | null;
 	/**
 	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `PolicyHttpHost`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
 	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| PolicyTexts1
-		| string
-		| null
-		| undefined;
+	[k: `x-${string}`]: unknown;
 }
 export interface PolicyHttpPath {
-	exact?: PolicyTexts2;
-	prefix?: PolicyTexts3;
+	/**
+	 * Matches a path in this list.
+	 */
+	exact?: PolicyTexts;
+	/**
+	 * Matches a path by prefix, as an alternative to exact and regex.
+	 */
+	prefix?: PolicyTexts;
 	/**
 	 * Matches a path by pattern, as an alternative to exact and prefix.
 	 */
 	regex?: string | null;
 	/**
 	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `PolicyHttpPath`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
 	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| PolicyTexts2
-		| PolicyTexts3
-		| string
-		| null
-		| undefined;
+	[k: `x-${string}`]: unknown;
 }
 export interface PolicyHttpQuery {
-	keys_present?: PolicyNames1;
+	/**
+	 * Parameters that must all be present.
+	 */
+	keys_present?: PolicyNames;
 	/**
 	 * Each parameter must have one of the listed values.
 	 */
@@ -1986,33 +1721,28 @@ export interface PolicyHttpQuery {
 	key_values_regex?: PolicyRegexes | null;
 	/**
 	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `PolicyHttpQuery`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
 	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| PolicyNames1
-		| PolicyValues
-		| null
-		| PolicyRegexes
-		| undefined;
+	[k: `x-${string}`]: unknown;
 }
 export interface PolicyValues {
-	/**
-	 * @minItems 1
-	 */
 	[k: string]: [string, ...string[]];
 }
 export interface PolicyRegexes {
 	[k: string]: string;
 }
 export interface PolicyHttpHeaders {
-	require_present?: PolicyNames2;
-	require_absent?: PolicyNames3;
-	deny_present?: PolicyNames4;
+	/**
+	 * Headers that must all be present.
+	 */
+	require_present?: PolicyNames;
+	/**
+	 * Headers that must all be absent.
+	 */
+	require_absent?: PolicyNames;
+	/**
+	 * In an allow rule, the same as require_absent. A deny rule cannot have it.
+	 */
+	deny_present?: PolicyNames;
 	/**
 	 * Each header must have one of the listed values.
 	 */
@@ -2023,21 +1753,8 @@ export interface PolicyHttpHeaders {
 	regex?: PolicyRegexes | null;
 	/**
 	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `PolicyHttpHeaders`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
 	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| PolicyNames2
-		| PolicyNames3
-		| PolicyNames4
-		| PolicyValues
-		| null
-		| PolicyRegexes
-		| undefined;
+	[k: `x-${string}`]: unknown;
 }
 export interface PolicyHttpResponse {
 	/**
@@ -2046,17 +1763,8 @@ export interface PolicyHttpResponse {
 	headers?: PolicyHttpHeaders | null;
 	/**
 	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `PolicyHttpResponse`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
 	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| PolicyHttpHeaders
-		| null
-		| undefined;
+	[k: `x-${string}`]: unknown;
 }
 /**
  * needs from or from_sets; an allow rule also needs proto, and forward_to or to
@@ -2077,18 +1785,27 @@ export interface PolicyInboundRule {
 	/**
 	 * A deny rule closes what later rules would open. Without proto, ports or to, it matches all of them.
 	 */
-	action?: ("allow" | "deny") | null;
+	action?: "allow" | "deny" | null;
 	/**
 	 * Sources of the connection. The entry any matches every address.
 	 */
 	from?: string[];
-	from_sets?: PolicySetIds5;
+	/**
+	 * Sets that extend from. They can have feeds, but no hostnames.
+	 */
+	from_sets?: PolicySetIds;
 	/**
 	 * IP protocol. icmp and icmpv6 match only ping, and cannot have forward_to.
 	 */
-	proto?: (string | number | [string | number, ...(string | number)[]]) | null;
-	ports?: PolicyPorts2;
-	to?: PolicyPrefixes2;
+	proto?: string | number | [string | number, ...(string | number)[]] | null;
+	/**
+	 * Ports that the client connects to.
+	 */
+	ports?: PolicyPorts;
+	/**
+	 * Addresses that the client connects to.
+	 */
+	to?: PolicyPrefixes;
 	/**
 	 * Inside host of a port forward. With a port, ports must be one port or one range, which then starts at this port.
 	 */
@@ -2099,26 +1816,8 @@ export interface PolicyInboundRule {
 	expires?: string | null;
 	/**
 	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `PolicyInboundRule`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
 	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| string
-		| null
-		| boolean
-		| "allow"
-		| "deny"
-		| string[]
-		| PolicySetIds5
-		| number
-		| [string | number, ...(string | number)[]]
-		| PolicyPorts2
-		| PolicyPrefixes2
-		| undefined;
+	[k: `x-${string}`]: unknown;
 }
 /**
  * puts a stored secret into a request header
@@ -2146,38 +1845,22 @@ export interface PolicyInjectionRule {
 	placeholder: string;
 	/**
 	 * Up to 32 hostnames and wildcards that get the secret. The secret must be stored for them too.
-	 *
-	 * @minItems 1
 	 */
 	hosts: [string, ...string[]];
 	/**
 	 * Source groups whose clients may use the secret. An intercept rule of one of them must cover the connection.
-	 *
-	 * @minItems 1
 	 */
 	groups: [string, ...string[]];
 	/**
 	 * Request headers in which the placeholder is replaced.
 	 *
-	 * @minItems 1
 	 * @maxItems 32
 	 */
 	headers?: [string, ...string[]];
 	/**
 	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `PolicyInjectionRule`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
 	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| string
-		| null
-		| boolean
-		| [string, ...string[]]
-		| undefined;
+	[k: `x-${string}`]: unknown;
 }
 /**
  * a test packet and its expected result
@@ -2210,24 +1893,27 @@ export interface PolicyTest {
 	/**
 	 * IP protocol.
 	 */
-	proto?: (string | number) | null;
+	proto?: string | number | null;
 	/**
 	 * Source port.
 	 */
-	sport?: (number | string) | null;
+	sport?: number | string | null;
 	/**
 	 * Destination port.
 	 */
-	dport?: (number | string) | null;
+	dport?: number | string | null;
 	/**
 	 * ICMP type.
 	 */
-	icmp_type?: (number | string) | null;
+	icmp_type?: number | string | null;
 	/**
 	 * ICMP code.
 	 */
-	icmp_code?: (number | string) | null;
-	expect: PolicyAction2;
+	icmp_code?: number | string | null;
+	/**
+	 * Expected result. deny also accepts a reject.
+	 */
+	expect: PolicyAction;
 	/**
 	 * With true, the inbound rules decide. They also decide if the source is neither internal nor in a group.
 	 */
@@ -2242,20 +1928,8 @@ export interface PolicyTest {
 	rule?: string | null;
 	/**
 	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `PolicyTest`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
 	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| string
-		| null
-		| PolicyLabels
-		| number
-		| boolean
-		| undefined;
+	[k: `x-${string}`]: unknown;
 }
 export interface Nat {
 	mode: string;
@@ -2267,7 +1941,9 @@ export interface Nat {
 	/**
 	 * the heaviest sources and groups, and the throttled sources
 	 */
-	admission?: {} | null;
+	admission?: {
+		[k: string]: unknown;
+	} | null;
 	pools: {
 		external_address: string;
 		flows: number;
@@ -2327,7 +2003,9 @@ export interface NodeStatus {
 		/**
 		 * as in GET /api/v1/nat
 		 */
-		admission: {} | null;
+		admission: {
+			[k: string]: unknown;
+		} | null;
 		pid: number;
 		active_flows: number;
 		adopted_flows: number;
@@ -2450,7 +2128,9 @@ export interface PacketOutcome {
 	verdict: string;
 	group: string;
 	rule: string;
-	match: {} | null;
+	match: {
+		[k: string]: unknown;
+	} | null;
 	rejected?: boolean;
 	forward_to?: string;
 }
@@ -2459,7 +2139,7 @@ export interface PerformanceMode {
 	/**
 	 * null until it is set
 	 */
-	source: ("local" | "cluster") | null;
+	source: "local" | "cluster" | null;
 }
 export interface PerformanceModeUpdate {
 	enabled: boolean;
@@ -2476,11 +2156,11 @@ export interface Policy {
 	/**
 	 * Default match_dns_binding for all rules.
 	 */
-	match_dns_binding?: ("strict" | "loose") | null;
+	match_dns_binding?: "strict" | "loose" | null;
 	/**
 	 * Order in which the DNS proxy evaluates a query.
 	 */
-	dns_order?: ("packet" | "first_group") | null;
+	dns_order?: "packet" | "first_group" | null;
 	/**
 	 * Named sets that groups and rules refer to. An API client that omits this key inherits the current sets.
 	 */
@@ -2504,33 +2184,14 @@ export interface Policy {
 	 */
 	tests?: PolicyTest[];
 	/**
-	 * @deprecated
 	 * Removed. Set mode on a group or rule.
+	 * @deprecated
 	 */
 	mode?: null;
 	/**
 	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `Policy`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
 	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| number
-		| null
-		| PolicyAction
-		| "strict"
-		| "loose"
-		| "packet"
-		| "first_group"
-		| PolicySet[]
-		| PolicyGroup[]
-		| PolicyInboundRule[]
-		| PolicyInjectionRule[]
-		| PolicyTest[]
-		| undefined;
+	[k: `x-${string}`]: unknown;
 }
 export interface PolicyGroup {
 	/**
@@ -2553,7 +2214,10 @@ export interface PolicyGroup {
 	 * Mode of the group's rules and its default_action. In audit mode, a deny is reported and the traffic passes.
 	 */
 	mode: "audit" | "enforce";
-	sources: PolicySources1;
+	/**
+	 * Clients in the group. A client must be in one of the lists. At least one list needs an entry.
+	 */
+	sources: PolicySources;
 	/**
 	 * Rules of the group. The first matching rule decides.
 	 */
@@ -2565,65 +2229,15 @@ export interface PolicyGroup {
 	/**
 	 * With deny, the entries of all threat feeds are denied before the first rule of the group.
 	 */
-	threat_action?: ("alert" | "deny") | null;
+	threat_action?: "alert" | "deny" | null;
 	/**
 	 * With true, hosts also applies to clients that resolve names elsewhere.
 	 */
 	any_resolver?: boolean | null;
 	/**
 	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `PolicyGroup`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
 	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| string
-		| null
-		| boolean
-		| number
-		| "audit"
-		| "enforce"
-		| PolicySources1
-		| PolicyRule[]
-		| "alert"
-		| "deny"
-		| undefined;
-}
-/**
- * Clients in the group. A client must be in one of the lists. At least one list needs an entry.
- */
-export interface PolicySources1 {
-	cidrs?: PolicyPrefixes;
-	ips?: PolicyAddresses;
-	sets?: PolicySetIds1;
-	/**
-	 * Pods or nodes of a Kubernetes cluster.
-	 */
-	kubernetes?: PolicyKubernetesSource[];
-	/**
-	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `PolicySources`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
-	 *
-	 * This interface was referenced by `PolicySources1`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
-	 *
-	 * This interface was referenced by `PolicySources2`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
-	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| PolicyPrefixes
-		| PolicyAddresses
-		| PolicySetIds1
-		| PolicyKubernetesSource[]
-		| undefined;
+	[k: `x-${string}`]: unknown;
 }
 export interface PolicyDiagnostic {
 	severity: "error" | "warning";
@@ -2669,8 +2283,12 @@ export interface PolicyDifference {
 	 */
 	complete: boolean;
 	default_policy_changed: boolean;
-	groups: {};
-	rules: {};
+	groups: {
+		[k: string]: unknown;
+	};
+	rules: {
+		[k: string]: unknown;
+	};
 	/**
 	 * what changed inside rules and groups; null: not there
 	 */
@@ -2721,76 +2339,6 @@ export interface PolicyLint {
 	diagnostics: PolicyDiagnostic[];
 }
 /**
- * lists are OR, keys are AND
- */
-export interface PolicyMatch1 {
-	/**
-	 * With true, the rule matches only traffic to internal networks, which no other rule matches.
-	 */
-	internal?: boolean | null;
-	/**
-	 * With true, an internal rule also allows replies whose request took another router.
-	 */
-	asymmetric?: boolean | null;
-	dst_cidrs?: PolicyPrefixes1;
-	dst_ips?: PolicyAddresses1;
-	dst_sets?: PolicySetIds2;
-	/**
-	 * Hostnames (FQDNs) and wildcards, such as api.example.com, '*.example.com' or .example.com, and presets such as '@pypi'.
-	 *
-	 * @minItems 1
-	 */
-	hosts?: [string, ...string[]];
-	/**
-	 * Older form of hosts.
-	 */
-	dns_hostname?: string | null;
-	/**
-	 * IP protocol, or a list such as tcp, udp]. ESP and GRE pass only by a rule that names them. Without types and codes, a deny of icmp matches all types. An allow matches types 0, 3 and 11 with codes 0 and 4, which excludes ping. icmpv6 matches all types, and so does icmp in a list with other protocols.
-	 */
-	proto?: (string | number | [string | number, ...(string | number)[]]) | null;
-	src_ports?: PolicyPorts;
-	dst_ports?: PolicyPorts1;
-	src_port_sets?: PolicySetIds3;
-	dst_port_sets?: PolicySetIds4;
-	icmp_types?: PolicyOctets;
-	icmp_codes?: PolicyOctets1;
-	/**
-	 * Properties of a TLS connection or its HTTP requests. Such a rule matches only TCP.
-	 */
-	tls?: PolicyTls | null;
-	/**
-	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `PolicyMatch`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
-	 *
-	 * This interface was referenced by `PolicyMatch1`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
-	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| boolean
-		| null
-		| PolicyPrefixes1
-		| PolicyAddresses1
-		| PolicySetIds2
-		| [string, ...string[]]
-		| string
-		| number
-		| [string | number, ...(string | number)[]]
-		| PolicyPorts
-		| PolicyPorts1
-		| PolicySetIds3
-		| PolicySetIds4
-		| PolicyOctets
-		| PolicyOctets1
-		| PolicyTls
-		| undefined;
-}
-/**
  * only suggestions have the optional fields
  */
 export interface PolicyProposal {
@@ -2827,7 +2375,9 @@ export interface RuleUsage {
 	rule: string;
 	action: string;
 	mode: string;
-	match: {};
+	match: {
+		[k: string]: unknown;
+	};
 	line: number | null;
 	hits: number;
 	last_used: number | null;
@@ -2865,7 +2415,6 @@ export interface PolicyReplay {
 	 * send it as ?resume= to the same node, without a body, for the next step
 	 */
 	next: string | null;
-	minItems?: 0;
 }
 export interface ReplayTotals {
 	clients: number;
@@ -2902,7 +2451,9 @@ export interface PolicyRevision {
 	/**
 	 * absent in the list of revisions
 	 */
-	document?: {};
+	document?: {
+		[k: string]: unknown;
+	};
 }
 /**
  * present if this node follows policy.url
@@ -2922,45 +2473,14 @@ export interface PolicySource {
 	 */
 	edited: boolean;
 }
-/**
- * at least one source
- */
-export interface PolicySources2 {
-	cidrs?: PolicyPrefixes;
-	ips?: PolicyAddresses;
-	sets?: PolicySetIds1;
-	/**
-	 * Pods or nodes of a Kubernetes cluster.
-	 */
-	kubernetes?: PolicyKubernetesSource[];
-	/**
-	 * notes: kept, and without effect
-	 *
-	 * This interface was referenced by `PolicySources`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
-	 *
-	 * This interface was referenced by `PolicySources1`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
-	 *
-	 * This interface was referenced by `PolicySources2`'s JSON-Schema definition
-	 * via the `patternProperty` "^x-".
-	 */
-	[k: string]:
-		| {
-				[k: string]: unknown;
-		  }
-		| PolicyPrefixes
-		| PolicyAddresses
-		| PolicySetIds1
-		| PolicyKubernetesSource[]
-		| undefined;
-}
 export interface PolicyStatus {
 	revision: number;
 	generation: number;
 	enforced_revision: number;
 	enforced_since: string | null;
-	pending: {} | null;
+	pending: {
+		[k: string]: unknown;
+	} | null;
 	/**
 	 * nodes that lack this confirmation
 	 */
@@ -2984,7 +2504,6 @@ export interface PolicyTelemetry {
 	node_errors: NodeError[];
 	nodes_queried: number;
 	nodes_responded: number;
-	minItems?: 0;
 }
 export interface PolicyTestRun {
 	passed: boolean;
@@ -3036,7 +2555,6 @@ export interface Preset {
 export interface PresetList {
 	revision: number;
 	items: Preset[];
-	minItems?: 0;
 }
 export interface Readiness {
 	ready: boolean;
@@ -3055,7 +2573,6 @@ export interface RulePage {
 	total: number;
 	notes: string[];
 	items: RuleUsage[];
-	minItems?: 0;
 }
 export interface ServiceAccount {
 	id: string;
@@ -3078,7 +2595,7 @@ export interface ServiceAccountTokenFields {
 	 */
 	ttl?: string | null;
 	eternal?: boolean | null;
-	role?: ("monitor" | "readonly" | "admin") | null;
+	role?: "monitor" | "readonly" | "admin" | null;
 }
 export interface Session {
 	id: string;
@@ -3161,9 +2678,9 @@ export interface SsoProviderCreate {
 	subject_claim?: string | null;
 	email_claim?: string | null;
 	groups_claim?: string | null;
-	default_role?: ("admin" | "readonly") | null;
+	default_role?: "admin" | "readonly" | null;
 	session_ttl_secs?: number | null;
-	token_endpoint_auth_method?: ("auto" | "client_secret_basic" | "client_secret_post") | null;
+	token_endpoint_auth_method?: "auto" | "client_secret_basic" | "client_secret_post" | null;
 	trust_unverified_email?: boolean | null;
 	logout_at_provider?: boolean | null;
 	/**
@@ -3201,9 +2718,9 @@ export interface SsoProviderUpdate {
 	subject_claim?: string | null;
 	email_claim?: string | null;
 	groups_claim?: string | null;
-	default_role?: ("admin" | "readonly") | null;
+	default_role?: "admin" | "readonly" | null;
 	session_ttl_secs?: number | null;
-	token_endpoint_auth_method?: ("auto" | "client_secret_basic" | "client_secret_post") | null;
+	token_endpoint_auth_method?: "auto" | "client_secret_basic" | "client_secret_post" | null;
 	trust_unverified_email?: boolean | null;
 	logout_at_provider?: boolean | null;
 	/**
@@ -3265,7 +2782,9 @@ export interface Stats {
 		node_count: number;
 		follower_count: number;
 		followers_caught_up: number;
-		nodes: {}[];
+		nodes: {
+			[k: string]: unknown;
+		}[];
 	};
 }
 export interface StatsByDecision {
@@ -3341,7 +2860,6 @@ export interface ThreatFindings {
 	nodes_queried: number;
 	nodes_responded: number;
 	disabled: boolean;
-	minItems?: 0;
 }
 export interface ThreatIntelSettings {
 	enabled: boolean;
@@ -3357,16 +2875,16 @@ export interface ThreatIntelSettings {
 	/**
 	 * null until it is set
 	 */
-	source: ("local" | "cluster") | null;
+	source: "local" | "cluster" | null;
 }
 export interface ThreatIntelSettingsUpdate {
 	enabled?: boolean | null;
-	alert_threshold?: ("low" | "medium" | "high" | "critical") | null;
+	alert_threshold?: "low" | "medium" | "high" | "critical" | null;
 }
 export interface ThreatSilence {
 	id: string;
 	kind: "exact" | "hostname_regex";
-	indicator_type: ("hostname" | "ip") | null;
+	indicator_type: "hostname" | "ip" | null;
 	value: string;
 	reason: string | null;
 	/**
@@ -3380,13 +2898,12 @@ export interface ThreatSilenceCreate {
 	/**
 	 * required for exact
 	 */
-	indicator_type?: ("hostname" | "ip") | null;
+	indicator_type?: "hostname" | "ip" | null;
 	value: string;
 	reason?: string | null;
 }
 export interface ThreatSilences {
 	items: ThreatSilence[];
-	minItems?: 0;
 }
 export interface TokenLogin {
 	/**
@@ -3401,7 +2918,6 @@ export interface TrafficHistory {
 	nodes_responded: number;
 	step_s: number;
 	items: TrafficStep[];
-	minItems?: 0;
 }
 export interface TrafficStep {
 	time: number;
@@ -3426,5 +2942,8 @@ export interface VotersReplace {
 	 * Items: node id, decimal
 	 */
 	ids: string[];
+	/**
+	 * @default false
+	 */
 	force?: boolean | null;
 }
