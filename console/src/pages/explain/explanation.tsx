@@ -76,10 +76,10 @@ function Details({ answer }: { answer: PacketExplanation }) {
 		<Properties
 			entries={{
 				"Decided by": group && (
-					<>
+					<p>
 						{dns?.only_cause ? <a href="/policy">The DNS proxy</a> : <RuleLink group={group} rule={rule} />}{" "}
 						<span class="muted">in revision {answer.revision}</span>
-					</>
+					</p>
 				),
 				"Matched entries": answer.sets && <SetMatches matches={answer.sets} />,
 				Verdict: !answer.allowed && answer.verdict && <code>{answer.verdict}</code>,
