@@ -192,6 +192,13 @@ class ServiceTest(LiveTest):
         """The output of `flow list` without the connections of the proxy."""
         return "\n".join(line for line in self.appliance.ctl_run("flow", "list", check=True).stdout.splitlines() if " proxied " not in line)
 
+    def thread_stats(self, pid):
+        return [path.read_text() for path in Path(f"/proc/{pid}/task").glob("*/stat")]
+
+    def is_suspended(self, pid):
+        """On a busy machine, the other threads run on until the one that got SIGSTOP has had a turn."""
+        return all(stat.rpartition(") ")[2].startswith("T") for stat in self.thread_stats(pid))
+
     def proxy_pid(self):
         """0 while none runs."""
         for pid in subprocess.check_output(["ip", "netns", "pids", self.appliance.gate.namespace], text=True).split():

@@ -58,6 +58,7 @@ class Setup(unittest.TestCase):
             node.apply(ALLOW_ALL)
         self.first.gate.run("ip", "-batch", "-", input=f"address replace 10.0.0.1 dev inside\naddress replace {PUBLIC} dev outside", check=True)
         self.first.await_ready("/ready/dataplane")
+        eventually(lambda: self.second.ctl("status")["dataplane"], "the second poller answers", 60)
         ask(self.enterContext(self.pair.client.connect((FAR, LINES))), "hello")
         self.await_words(self.first, "the peer says: 10.0.0.251 is not a trusted member", "pair", "status")
         self.assertEqual(self.second.ctl("status")["dataplane"]["active_flows"], 0)

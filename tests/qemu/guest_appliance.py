@@ -181,5 +181,8 @@ class InGuest:
     def kill(self, pid, number):
         self.appliance.guest.run(f"kill -{number:d} {pid}")
 
+    def thread_stats(self, pid):
+        return self.appliance.guest.attempt(f"cat /proc/{pid}/task/*/stat")[1].strip().splitlines()
+
     def proxy_pid(self):
         return int(self.appliance.guest.attempt("pidof neuwerk-proxy")[1].partition(" ")[0] or 0)

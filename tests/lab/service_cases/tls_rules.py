@@ -374,6 +374,7 @@ class TwoArms(EveryForm, ServiceTest):
         request(connection)
         self.kill(pid, signal.SIGSTOP)
         try:
+            eventually(lambda: self.is_suspended(pid), "every thread of the proxy has stopped", self.patience_s)
             with self.new_arrivals() as arrivals:
                 waiting = self.dial(timeout_s=1)
                 waiting.sendall(hello_for(NAME))
