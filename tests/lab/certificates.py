@@ -33,6 +33,11 @@ def openssl(*words: object, **more) -> str:
     return subprocess.run(["openssl", *map(str, words)], env=environment, capture_output=True, text=True, check=True, **more).stdout
 
 
+def openssl_version() -> tuple[int, ...]:
+    """The system's, which the product links. Python can have another."""
+    return tuple(map(int, openssl("version").split()[1].split(".")[:2]))
+
+
 def alternative_names(names: Sequence[str]) -> str:
     def typed(name: str) -> str:
         return f"{'IP' if name[0].isdigit() else 'URI' if name.startswith('urn:') else 'DNS'}:{name}"
@@ -41,7 +46,7 @@ def alternative_names(names: Sequence[str]) -> str:
 
 def validity(days: int) -> list[object]:
     """OpenSSL 3.4 takes dates instead of a negative number of days."""
-    if days >= 0 or ssl.OPENSSL_VERSION_INFO < (3, 4):
+    if days >= 0 or openssl_version() < (3, 4):
         return ["-days", days]
     return ["-not_before", "20200101000000Z", "-not_after", time.strftime("%Y%m%d%H%M%SZ", time.gmtime(time.time() + days * 86400))]
 

@@ -8,9 +8,10 @@ from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 
-def hello_of(name: str) -> bytes:
+def hello_of(name: str | None) -> bytes:
     """Returns OpenSSL's ClientHello in its TLS record. It is too long for one packet."""
     context, out = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), ssl.MemoryBIO()
+    context.check_hostname = False  # It would require a name.
     context.set_ecdh_curve("prime256v1")  # With a post-quantum key share, it would not fit into two packets.
     context.set_alpn_protocols([letter * 250 for letter in "abcdefg"])
     with contextlib.suppress(ssl.SSLWantReadError):

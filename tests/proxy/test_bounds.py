@@ -10,6 +10,7 @@ import threading
 import time
 import unittest
 
+from lab.certificates import openssl_version
 from lab.proxy_lab import IS_SOAK, NAME, TIMEOUT_S, EngineTest, eventually, intercept, read_all, read_until, request, response, rule
 from proxy_http2 import Http2Client
 
@@ -222,7 +223,7 @@ class Connections(EngineTest):
             each_kb = (self.host.memory_kb("RssAnon") - before) / count
             print(f"{protocol}: {each_kb:.1f} kB for each idle connection")
             with self.subTest(protocol):
-                self.assertLessEqual(each_kb, limit_kb + 12 * (ssl.OPENSSL_VERSION_INFO >= (3, 5)))  # That version needs 11 kB more.
+                self.assertLessEqual(each_kb, limit_kb + 12 * (openssl_version() >= (3, 5)))  # That version needs 11 kB more.
 
     def test_many_short_connections_to_one_server(self):
         count, port, began = 20_000 if IS_SOAK else 200, self.nginx("keepalive_timeout 0;"), time.monotonic()
