@@ -98,7 +98,7 @@ class Outage(FleetTest):
         self.assertLessEqual(pings.end()[1], 1)  # the last may be under way
 
     def test_a_member_serves_data_planes_although_its_leader_does_not(self) -> None:
-        seed = self.fleet.member()
+        seed = self.fleet.member(ports=True)
         del seed.config["cluster"]["control_plane"]
         seed.config["version"] = 1
         seed.config["dataplane"] = {"ports": [{"interface": "inside", "side": "both"}], "flow_lines": 4096}

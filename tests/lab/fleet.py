@@ -176,8 +176,8 @@ class Fleet(contextlib.ExitStack):
         (machine.directory / "state" / "bootstrap-token").unlink()
         return machine
 
-    def member(self, seed: Machine | None = None) -> Machine:
-        machine = self._machine("control_plane", "client_ca_file", False)
+    def member(self, seed: Machine | None = None, ports: bool = False) -> Machine:
+        machine = self._machine("control_plane", "client_ca_file", ports)
         machine.config["cluster"] |= {"bind": f"{machine.address}:9600", "join_seed": seed and f"{seed.address}:9601"}
         return machine
 

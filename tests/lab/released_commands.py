@@ -240,6 +240,8 @@ def raft() -> set[str]:
             run(f"cluster {verb}")
         run("cluster token drop", "k1")
         run("status")
+        for key in ("root-key", "bundle-key", "api-ca"):
+            run(f"rotate {key}")
         run("cluster ca rotate")
         return run.shape
 
