@@ -197,7 +197,7 @@ class ServiceTest(LiveTest):
 
     def is_suspended(self, pid):
         """On a busy machine, the other threads run on until the one that got SIGSTOP has had a turn."""
-        return all(stat.rpartition(") ")[2].startswith("T") for stat in self.thread_stats(pid))
+        return {stat.rpartition(") ")[2][:1] for stat in self.thread_stats(pid)} == {"T"}
 
     def proxy_pid(self):
         """0 while none runs."""
