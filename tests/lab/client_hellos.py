@@ -3,20 +3,28 @@ import contextlib
 import hmac
 import ssl
 import struct
+from collections.abc import Sequence
 
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 
-def hello_of(name: str | None) -> bytes:
-    """Returns OpenSSL's ClientHello in its TLS record. It is too long for one packet."""
+def hello_for(name: str | None, protocols: Sequence[str] = (), curve: str = "") -> bytes:
+    """Returns OpenSSL's ClientHello in its TLS record."""
     context, out = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), ssl.MemoryBIO()
     context.check_hostname = False  # It would require a name.
-    context.set_ecdh_curve("prime256v1")  # With a post-quantum key share, it would not fit into two packets.
-    context.set_alpn_protocols([letter * 250 for letter in "abcdefg"])
+    if protocols:
+        context.set_alpn_protocols(protocols)
+    if curve:
+        context.set_ecdh_curve(curve)
     with contextlib.suppress(ssl.SSLWantReadError):
         context.wrap_bio(ssl.MemoryBIO(), out, server_hostname=name).do_handshake()
     return out.read()
+
+
+def hello_of(name: str | None) -> bytes:
+    """Returns a ClientHello that is too long for one packet. With a post-quantum key share, it would not fit into two."""
+    return hello_for(name, [letter * 250 for letter in "abcdefg"], "prime256v1")
 
 
 def initial_of(offset: int, data: bytes, connection_id: bytes) -> bytes:

@@ -3,11 +3,11 @@ import contextlib
 import os
 import signal
 import socket
-import ssl
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from lab.appliance import Process, eventually, main, rule
+from lab.client_hellos import hello_for
 from lab.dns_proxy import AAAA, PROXY, A, record
 from lab.hosts import FAR
 from lab.service import FAR6, HTTP, NAME, OTHER_NAME, RESET, TLS_RULE_ON_HTTP_PORT, ServiceTest, request, tls_rule
@@ -19,11 +19,7 @@ BY_SNI = tls_rule("named", sni=[NAME])
 
 def hello_with(words):
     """A ClientHello for NAME that offers `words` as its application protocol."""
-    context, output = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), ssl.MemoryBIO()
-    context.set_alpn_protocols([words.decode()])
-    with contextlib.suppress(ssl.SSLWantReadError):
-        context.wrap_bio(ssl.MemoryBIO(), output, server_hostname=NAME).do_handshake()
-    return output.read()
+    return hello_for(NAME, [words.decode()])
 
 
 class Recovery(ServiceTest):

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 
 from lab.appliance import eventually, measured, rule
 from lab.certificates import certify
+from lab.client_hellos import hello_for
 from lab.hosts import FAR, TcpServer
 from lab.origins import server_context
 from lab.service import ADDRESSES, HTTPS, HTTPS12, NAME, OTHER_NAME, RESET, ServiceTest, document, request, tls_rule
@@ -34,13 +35,6 @@ def deny(name="refused", **tls):
 
 def anchored(certificate):
     return {"trust_anchors_pem": [certificate.path.read_text()]}
-
-
-def hello_for(name):
-    output = ssl.MemoryBIO()
-    with contextlib.suppress(ssl.SSLWantReadError):
-        ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).wrap_bio(ssl.MemoryBIO(), output, server_hostname=name).do_handshake()
-    return output.read()
 
 
 def in_records(hello, size):
