@@ -31,11 +31,11 @@ add_link_options(-Wl,--as-needed) # gRPC lists fifty libraries, and the loader w
 if(NW_SANITIZE)
 	add_compile_options(-fsanitize=${NW_SANITIZE} -fno-sanitize-recover=undefined -fno-omit-frame-pointer)
 	add_link_options(-fsanitize=${NW_SANITIZE})
-	# GCC defines this macro automatically, but takes ten times as long for each file.
-	if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND NW_SANITIZE MATCHES address)
-		add_compile_definitions(__SANITIZE_ADDRESS__)
+	if(NW_SANITIZE MATCHES address)
+		add_compile_definitions(__SANITIZE_ADDRESS__) # clang 19 does not define it.
 	elseif(NW_SANITIZE MATCHES thread)
-		add_compile_definitions(NW_TSAN) # With __SANITIZE_THREAD__, protobuf's maps would not match those of its library.
+		# With the compiler's macro, protobuf's maps have another layout than in its library.
+		add_compile_options(-U__SANITIZE_THREAD__ -DNW_TSAN)
 	endif()
 endif()
 if(NW_COVERAGE)
