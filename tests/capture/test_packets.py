@@ -200,8 +200,10 @@ class OneArm(CaptureTest):
             poller = eventually(self.appliance.poller_pid, "a poller")
             os.kill(poller, signal.SIGKILL)
             eventually(lambda: self.appliance.poller_pid() not in (0, poller), "a new poller", TIMEOUT_S)
+            empty_bytes = capture.path.stat().st_size
             with self.appliance.client.connect((FAR, WEB)) as connection:
                 ask(connection, "x" * 20_000)
+                eventually(lambda: capture.path.stat().st_size > empty_bytes, "neuwerkd has read the first packet", TIMEOUT_S)
                 self.addCleanup(self.appliance.apply, POLICY)
                 self.appliance.apply(ipv6.dual(rule("renamed", "allow", dst_ports=[WEB])))
                 ask(connection, "again")

@@ -66,7 +66,7 @@ std::string RuleNames::operator()(const nw_capture_record &record)
 		flow = {record.generation, is_denial(record.verdict), name_of(record.generation, decider)};
 	else if (flow.generation != record.generation)
 		evaluate(record, flow);
-	// The two differ after a denial by server name, or if the policy has changed since the packet.
+	// The two differ after a denial by server name.
 	return flow.is_denied == is_denial(record.verdict) ? flow.rule : "";
 }
 
@@ -88,7 +88,10 @@ void RuleNames::evaluate(const nw_capture_record &record, Flow &flow)
 	if (!answer || !answer->decided)
 		return;
 	flow.is_denied = model::verdict_fate(answer->decision.verdict) == "drop";
-	flow.rule = name_of(answer->generation, model::Decider::of(answer->decision));
+	// After a swap, the dry run has another policy than the one that the packet met.
+	flow.rule = answer->generation == record.generation
+			    ? name_of(answer->generation, model::Decider::of(answer->decision))
+			    : "";
 }
 
 std::string RuleNames::name_of(std::uint32_t generation, model::Decider decider) const
