@@ -2,7 +2,9 @@
 import gzip
 import io
 import json
+import subprocess
 import tarfile
+import unittest
 import zipfile
 
 from lab.appliance import Appliance, eventually, main
@@ -128,6 +130,30 @@ class Feeds(SetsTest):
             self.assertEqual(self.appliance.ctl("feed", "add", name, "--url", url.replace("list", name))["enforced"]["networks"], 2)
         collection = self.appliance.ctl("feed", "add", "taxii", "--url", url.replace("list", "collections/1/objects/"))
         self.assertEqual(collection["enforced"]["networks"], 2)
+
+
+class FullRunDirectory(unittest.TestCase):
+    def test_a_feed_is_current_only_while_it_is_enforced(self) -> None:
+        appliance = self.enterContext(Appliance("full-run", start=False))
+        (run := appliance.directory / "run").mkdir(exist_ok=True)
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=64m,mode=755", "tmpfs", run], check=True)
+        self.addCleanup(subprocess.run, ["umount", "--lazy", run], check=True)
+        self.addCleanup(appliance.stop)
+        appliance.start()
+
+        def upload(verb: str, count: int) -> subprocess.CompletedProcess[str]:
+            (path := appliance.directory / "list").write_text("".join(f"bad{number}.example.com\n" for number in range(count)))
+            return appliance.ctl_run("feed", verb, "names", "--file", path)
+
+        self.assertEqual(upload("add", 10_000).returncode, 0)
+        subprocess.run(["dd", "if=/dev/zero", f"of={run}/filler", "bs=4k"], capture_output=True, check=False)
+        refused = upload("refresh", 35_000)
+        self.assertNotEqual(refused.returncode, 0)
+        self.assertIn("does not enforce its newest version", refused.stderr)
+        self.assertEqual([each["state"] for each in appliance.ctl("feed", "list")], ["stale"])
+        self.assertIn("No space left", check_of(appliance, "feeds")["detail"])
+        (run / "filler").unlink()
+        eventually(lambda: appliance.ctl("feed", "list")[0]["state"] == "current", "the node enforces it once there is room", 60)
 
 
 if __name__ == "__main__":

@@ -173,10 +173,10 @@ bool Feeds::is_policy_provisional() const
 
 void Feeds::add_routes(api::Routes &routes, api::Services &)
 {
-	feeds::add_feed_routes(routes,
-			       {repository_, sets_, context_.now_ms, [this] { return download_options(); },
-				context_.config.subscription.has_value(),
-				[this] { return is_policy_provisional(); }});
+	feeds::add_feed_routes(routes, {repository_, loader_, sets_, context_.now_ms,
+					[this] { return download_options(); },
+					context_.config.subscription.has_value(),
+					[this] { return is_policy_provisional(); }});
 }
 
 // All nodes would fail together, so a fault is only a warning.
@@ -184,14 +184,14 @@ void Feeds::add_checks(Checks &checks) const
 {
 	const auto all = recent();
 	Check check{"feeds", true, {}};
-	const auto errors = loader_ && context_.startup.is_serving ? loader_->errors()
-								   : std::map<std::string, std::string>();
-	for (const auto &[definition, status, revision] : *all)
-		if (const std::string problem = errors.contains(definition.name) ? errors.at(definition.name)
-										 : feeds::problem_of(status);
+	for (const auto &[definition, status, revision] : *all) {
+		const std::string fault =
+			loader_ && context_.startup.is_serving ? loader_->fault_of(definition.name) : "";
+		if (const std::string problem = fault.empty() ? feeds::problem_of(status) : fault;
 		    !problem.empty())
 			check.detail +=
 				text(check.detail.empty() ? "" : "; ", definition.name, ": ", problem);
+	}
 	check.is_warning = !check.detail.empty();
 	if (!check.is_warning)
 		check.detail = "all feeds are current";

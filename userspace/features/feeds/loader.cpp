@@ -81,8 +81,31 @@ Result<> Loader::load(const std::string &feed)
 		(void)sets_.put(sets::ListKind::feed, {{feed, nullptr}});
 	return list.and_then([&](const sets::SharedList &now) {
 		const bool is_same = now && known ? now->digest == known->digest : now == known;
-		return is_same ? Result<>() : sets_.put(sets::ListKind::feed, {{feed, now}});
+		if (is_same)
+			return Result<>();
+		const auto enforced = sets_.put(sets::ListKind::feed, {{feed, now}});
+		lock.lock();
+		if (enforced || !now)
+			refusals_.erase(feed);
+		else
+			refusals_[feed] = enforced.error().what;
+		return enforced;
 	});
+}
+
+// NamedSets retries by itself, so a refusal counts only while another version is enforced.
+std::string Loader::fault_of(const std::string &feed) const
+{
+	const sets::SharedList stored = sets_.lists(sets::ListKind::feed)[feed];
+	const auto enforced = sets_.feeds();
+	const auto state = enforced->states.find(feed);
+	const std::scoped_lock lock(mutex_);
+	if (errors_.contains(feed))
+		return errors_.at(feed);
+	if (!refusals_.contains(feed) || !stored ||
+	    (state != enforced->states.end() && state->second->list->digest == stored->digest))
+		return {};
+	return "this node does not enforce its newest version: " + refusals_.at(feed);
 }
 
 void Loader::load_changed()

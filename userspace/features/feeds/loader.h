@@ -16,6 +16,8 @@ public:
 	[[nodiscard]] Result<> load(const std::string &feed);
 	void load_changed();                                             // and those that have failed
 	[[nodiscard]] std::map<std::string, std::string> errors() const; // by feed
+	// Returns why this node does not enforce the stored version of a feed, or an empty text.
+	[[nodiscard]] std::string fault_of(const std::string &feed) const;
 
 private:
 	void note_change(std::string_view key);
@@ -25,9 +27,9 @@ private:
 	state::Store &store_;
 	daemon::NamedSets &sets_;
 	std::mutex load_mutex_;
-	mutable std::mutex mutex_; // for the next two members
+	mutable std::mutex mutex_; // for the next three members
 	std::set<std::string> changed_;
-	std::map<std::string, std::string> errors_;
+	std::map<std::string, std::string> errors_, refusals_; // of the store, and of NamedSets
 	std::vector<std::shared_ptr<state::Store::Watch>> watches_;
 };
 

@@ -131,6 +131,10 @@ public:
 		const auto count = entry_count_of(call);
 		return count.and_then([&](std::size_t) { return repository().get(call.parameters.at(0)); })
 			.transform([&](const StoredFeed &feed) {
+				// A client that waits for a download must learn whether its result is
+				// enforced.
+				if (deps_.loader)
+					(void)deps_.loader->load(feed.definition.name);
 				json::object view = view_of(feed);
 				if (const sets::SharedList list =
 					    deps_.sets.lists(sets::ListKind::feed)[feed.definition.name];
@@ -254,9 +258,10 @@ private:
 		const auto &[feed, status, revision] = stored;
 		const std::int64_t now_ms = deps_.now_ms();
 		const auto active = deps_.sets.active_policy();
+		const std::string fault = deps_.loader ? deps_.loader->fault_of(feed.name) : "";
 		const char *state = status.is_downloading || status.requested_ms != 0     ? "downloading"
 				    : !status.has_entries() && status.hold_reason.empty() ? "empty"
-				    : !status.error.empty()                               ? "stale"
+				    : !status.error.empty() || !fault.empty()             ? "stale"
 				    : !status.hold_reason.empty()                         ? "held"
 											  : "current";
 		return {{"name", feed.name},
@@ -269,7 +274,7 @@ private:
 			{"interval_secs", feed.interval_s},
 			{"threat_severity", feed.severity.empty() ? "none" : feed.severity},
 			{"state", state},
-			{"problem", problem_of(status)},
+			{"problem", fault.empty() ? problem_of(status) : fault},
 			{"last_attempt_by",
 			 status.started_ms == 0 ? json::value() : json::value(status.node_id)},
 			{"last_attempt_at", time_or_null(status.started_ms)},

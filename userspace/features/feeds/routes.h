@@ -2,6 +2,7 @@
 #pragma once
 
 #include "api/http/routes.h"
+#include "features/feeds/loader.h"
 #include "features/feeds/repository.h"
 #include "controller/sets/named/named_sets.h"
 
@@ -9,6 +10,7 @@ namespace neuwerk::feeds {
 
 struct RouteDependencies {
 	std::optional<Repository> &repository; // empty while the store is not open
+	std::optional<Loader> &loader;         // likewise
 	const daemon::NamedSets &sets;
 	std::function<std::int64_t()> now_ms;
 	std::function<DownloadOptions()> download_options;
