@@ -2,6 +2,7 @@
 #include "nouns.h"
 #include "client/policy_difference.h"
 #include "policy_document.h"
+#include "policy_merge.h"
 #include "saved_revision.h"
 
 #include "base/text.h"
@@ -165,6 +166,7 @@ std::vector<Handler> policy_review_handlers()
 	return {
 		{.words = "policy get", .run = get},
 		{.words = "policy diff", .run = diff},
+		{.words = "policy merge", .run = merge_policy},
 		{.words = "policy test", .run = test},
 		{.words = "policy upgrade", .run = upgrade, .offline = true},
 		{.words = "policy schema",

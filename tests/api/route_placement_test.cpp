@@ -69,7 +69,7 @@ const std::map<Placement, std::vector<std::string_view>> expected_places = {
 			"GET /api/v1/clients/{address}/summary", "GET /api/v1/traffic/talkers", "GET /api/v1/changes", "GET /api/v1/changes/local",
 			"GET /api/v1/auth/sessions", "DELETE /api/v1/auth/sessions/{id}", "GET /api/v1/auth/user-names",
 			"GET /api/v1/logs/status", "GET /api/v1/traffic/history", "GET /api/v1/traffic/denied", "GET /api/v1/dns/queries", "GET /api/v1/policy/rules",
-			"GET /api/v1/policy/presets", "GET /api/v1/policy/rule-hits/local", "GET /api/v1/policy/suggestions", "POST /api/v1/policy/lint", "POST /api/v1/policy/propose",
+			"GET /api/v1/policy/presets", "GET /api/v1/policy/rule-hits/local", "GET /api/v1/policy/suggestions", "POST /api/v1/policy/lint", "POST /api/v1/policy/merge", "POST /api/v1/policy/propose",
 			"GET /api/v1/cluster/records", "POST /api/v1/cluster/merge", "POST /api/v1/cluster/acknowledge",
 			"DELETE /api/v1/cluster/records/members/{name}", "POST /api/v1/captures", "GET /api/v1/captures/{id}", "DELETE /api/v1/captures/{id}",
 			"GET /api/v1/fabrics", "POST /api/v1/fabrics/{name}/keys/{verb}", "POST /api/v1/events", "GET /api/v1/events/stream",

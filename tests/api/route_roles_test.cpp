@@ -31,7 +31,7 @@ const Audience audiences[] = {
 		"GET integrations/{name}", "GET kubernetes/watches", "GET limits", "GET logs/status", "GET nat", "GET node",
 		"GET node/drain", "GET policies", "GET policies/by-name/{name}", "GET policies/{id}", "GET policy",
 		"POST policy/diff", "GET policy/groups/{group}/rules/{rule}", "GET policy/history",
-		"GET policy/history/{revision}", "POST policy/lint", "GET policy/presets", "GET policy/rule-hits/local",
+		"GET policy/history/{revision}", "POST policy/lint", "POST policy/merge", "GET policy/presets", "GET policy/rule-hits/local",
 		"GET policy/rules", "GET policy/status", "GET policy/telemetry", "GET policy/telemetry/local",
 		"POST policy/test", "POST policy/validate", "GET service-accounts", "GET service-accounts/{id}/tokens",
 		"GET settings/log-format", "GET settings/log-level", "GET settings/performance-mode",

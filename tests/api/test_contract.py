@@ -75,7 +75,7 @@ WITHOUT = {
     ("POST", f"{V1}/auth/link-login"),
     ("POST", f"{V1}/auth/token-login"), ("PUT", f"{V1}/service-accounts/"), ("PUT", f"{V1}/settings/tls-intercept-ca"),
     ("PUT", f"{V1}/settings/tls-intercept-ca/next"), ("POST", f"{V1}/policy/lint"), ("POST", f"{V1}/policy/propose"),
-    ("POST", f"{V1}/policy/test"), ("POST", f"{V1}/policy/diff"), ("POST", f"{V1}/policy/explain"),
+    ("POST", f"{V1}/policy/merge"), ("POST", f"{V1}/policy/test"), ("POST", f"{V1}/policy/diff"), ("POST", f"{V1}/policy/explain"),
     ("POST", f"{V1}/policy/replay"), ("POST", f"{V1}/policy/rollback"), ("PUT", f"{V1}/cluster/members/voters"), ("POST", f"{V1}/cluster/members/{{node_id}}/remove")}
 
 

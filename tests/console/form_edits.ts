@@ -1,7 +1,6 @@
-// Applies the edits or the merge in each line of standard input with the console's code, and prints the result.
+// Applies the edit in each line of standard input with the console's code, and prints the result.
 import { createInterface } from "node:readline";
-import { mergeTexts, parse, patch } from "../../console/src/document/document";
-import { mergeLines } from "../../console/src/editor/line_diff";
+import { parse, patch, withComments } from "../../console/src/document/document";
 import { compareLists } from "../../console/src/pages/policy/table/draft_marks";
 import { inserted, moved, removed, toggled, valueAt } from "../../console/src/pages/policy/table/edits";
 import * as fields from "../../console/src/pages/policy/table/fields";
@@ -23,7 +22,7 @@ const EDITS = {
 };
 
 async function run([text, verb, ...words]) {
-	if (verb === "merge") return mergeTexts(text, ...words, () => mergeLines(text, ...words));
+	if (verb === "comments") return withComments(text, ...words);
 	if (verb === "marks") return compareLists(...words).marks;
 	return patch(text, await EDITS[verb](parse(text).value, ...words));
 }

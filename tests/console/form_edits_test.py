@@ -1,4 +1,4 @@
-"""Tests random form edits against the same edits on the policy as PyYAML reads it, and tests the merge of drafts."""
+"""Tests random form edits against the same edits on the policy as PyYAML reads it, and tests the comments of a merge."""
 import collections
 import functools
 import json
@@ -235,17 +235,15 @@ source_groups: [{sources: {cidrs: [10.0.0.0/24, "2001:db8::/48"]}}, {sources: {s
                              ([{"id": "e"}, a, b | {"id": "x"}, d | {"enabled": False}], ["new", None, "changed", "changed"])):
             self.assertEqual(self.edited("", "marks", [a, b, c, d], draft), marks)
 
-    def test_drafts_merge_unless_they_overlap(self):
-        mine, theirs = (self.edited(OFFICE, "add", RULES, "RULE", {"id": name}) for name in ("mine", "theirs"))
-        merged = self.edited(OFFICE, "merge", "# my note\n" + mine, theirs + "# their note\n")
-        self.assertEqual([rule["id"] for rule in at(parsed(merged), RULES)][3:], ["mine", "theirs"])
-        self.assertEqual(merged.count(" note\n"), 2)
-        moved, disabled = self.edited(OFFICE, "move", RULES, 0, 2), self.edited(OFFICE, "toggle", [*RULES, 0])
-        self.assertEqual(self.edited(OFFICE, "merge", moved, disabled), self.edited(disabled, "move", RULES, 0, 2))
-        for first, second, path in ((disabled, self.edited(OFFICE, "delete", RULES, 0), "source-code"), (disabled, OFFICE.replace("22, ", ""), "source-code"),
-                                    (moved, self.edited(OFFICE, "move", RULES, 0, 1), "the order of"),
-                                    (OFFICE.replace("0/25", "0/26"), OFFICE.replace("0/25", "0/24"), "cidrs")):
-            self.assertIn(path, self.ask(OFFICE, "merge", first, second)["error"])
+    def test_a_merged_document_keeps_the_comments_of_both_sides_or_names_the_lost_ones(self):
+        mine, theirs = "# my note\n" + OFFICE, OFFICE + "# their note\n"
+        wanted = self.edited(OFFICE, "toggle", [*RULES, 0])
+        document = json.dumps(parsed(wanted))
+        self.assertEqual(self.edited(document, "comments", ["# my note\n" + theirs, theirs, mine], OFFICE),
+                         {"text": f"# my note\n{wanted}# their note\n", "lostComments": []})
+        for base in ([OFFICE], []):
+            self.assertEqual(self.edited(document, "comments", ["a: [", theirs, mine], *base),
+                             {"text": f"{wanted}# their note\n", "lostComments": ["# my note"]})
 
 
 if __name__ == "__main__":

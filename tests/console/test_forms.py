@@ -168,7 +168,9 @@ class Forms(unittest.TestCase):
         browser.see("Draft not applied")
         self.appliance.ctl("policy", "apply", "-", "--confirm", "1h", "--message", "urgent", input=text)
         browser.click("Review changes")
-        browser.see("Both change source_groups/ci-runners/rules/old-mirror", "A rollback removes revision 4 by local:root (urgent)")
+        browser.see("One side deletes rule 'ci-runners/old-mirror', and the other changes it")
+        browser.click("Use your version", "label")
+        browser.see("A rollback removes revision 4 by local:root (urgent)")
 
 
 if __name__ == "__main__":

@@ -72,6 +72,7 @@ def _policies(run: Session) -> None:
     run("policy get --revision", 2)
     run("policy rule set", "clients", "open", "-", stdin={**run("policy rule get", "clients", "open"), "action": "deny"})
     run("policy diff", "-", stdin=POLICY)
+    run("policy merge", "--revision", 2, "-", stdin=POLICY)
     run("policy rule delete", "clients", "open")
     run("policy rollback", 2)
     file = run.node.directory / "patterns.json"

@@ -111,6 +111,22 @@ class Policies(KnotTest):
         await_equal(nodes)
         self.assertEqual([ports_of(node) for node in nodes], [[4]] * 3)
 
+    def test_both_sides_of_a_split_keep_their_edits_of_the_policy_file_unless_they_conflict(self) -> None:
+        a, b = nodes = self.knots(2)
+        give_policy_file(a, 1)
+        await_equal([a.up(), b.up()])
+        for ports, wanted in ((((1, 2), (1, 3)), [1, 3, 2]), (((1, 3, 4), (1, 3, 5)), [1, 3, 5])):
+            self.lan.drop(1, "iifname eth0")
+            for node, own in zip(nodes, ports, strict=True):
+                node.apply(allowing(*own))
+            self.lan.drop(1)
+            eventually(lambda wanted=wanted: ports_of(a) == ports_of(b) == wanted, "both have the same policy", PATIENCE_S)
+            await_equal(nodes)
+        for node in nodes:
+            await_records_warning(node, "No automatic merge: Both sides change rule 'clients/p2'")
+            self.assertEqual([each["source"] for each in read(node, "/policy/history")].count("merge"), 1)
+            self.assertEqual(len(records_of(node)["conflicts"]), 1)
+
     def test_an_unconfirmed_trial_at_an_isolated_node_does_not_undo_a_policy(self) -> None:
         a, b = nodes = self.cluster(2)
         a.ctl("policy", "apply", "-", "--wait", input=json.dumps(allowing(1)))

@@ -1,4 +1,4 @@
-"""Tests the life of a pair: a dead keepalived, a node with an old policy, a replaced node, a third member, and its end."""
+"""Tests the life of a pair: a dead keepalived, a split, a node with an old policy, a replaced node, a third member, and its end."""
 import contextlib
 import json
 import shlex
@@ -100,6 +100,24 @@ class Replacement(PairTest):
         check()
         self.hold_connection()()
         self.first.apply(allowing(LINES, 2))
+
+
+class Split(PairTest):
+    def test_a_deny_from_the_older_side_holds_throughout_the_merge(self):
+        self.pair.start(allowing(LINES, PLAIN))
+        check = self.hold_connection()
+        self.pair.connect(self.second, False)
+        self.first.apply(allowing(LINES))
+        passed = self.watch_denied_port()
+        self.second.apply(allowing(81, LINES, PLAIN))
+        self.pair.connect(self.second, True)
+        for node in self.pair.nodes:
+            eventually(lambda node=node: node.ctl("policy", "status")["enforced_revision"] == 4, "the merge is enforced", TIMEOUT_S)
+            self.assertEqual([each["id"] for each in node.ctl("policy", "get")["source_groups"][0]["rules"]], ["p81", f"p{LINES}"])
+        self.assertNotIn("policy revision 3 is active", self.first.log())
+        self.pair.await_healthy()
+        check()
+        self.assertEqual(passed, [])
 
 
 class SlowHealth(PairTest):

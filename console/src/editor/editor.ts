@@ -11,7 +11,7 @@ import type { PolicyDiagnostic } from "../lib/api_types";
 import { completePolicy } from "./completion";
 import { theme } from "./theme";
 
-export { diffLines, mergeLines } from "./line_diff";
+export { diffLines } from "./line_diff";
 
 const LINT_DELAY_MS = 400;
 /** A longer document is validated only by the review, because each validation compiles all of it. */

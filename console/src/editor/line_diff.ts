@@ -36,21 +36,6 @@ function* allLines(from: string[], to: string[]): Generator<Line> {
 	}
 }
 
-/** Applies the changed lines of both sides, and throws an error if they overlap. */
-export function mergeLines(base: string, mine: string, theirs: string) {
-	const lines = base.split("\n");
-	const changes = [mine, theirs]
-		.map((text) => text.split("\n"))
-		.flatMap((side) => changedRanges(lines, side).map((range) => ({ ...range, side })));
-	let limit = lines.length;
-	for (const { fromA, toA, fromB, toB, side } of changes.sort((a, b) => b.fromA - a.fromA || b.toA - a.toA)) {
-		if (toA > limit) throw new Error("The changed lines overlap.");
-		lines.splice(fromA, toA - fromA, ...side.slice(fromB, toB));
-		limit = fromA;
-	}
-	return lines.join("\n");
-}
-
 const linesOf = (text: string) => (text ? text.trimEnd().split(/\r?\n/) : []);
 
 export function diffLines(from: string, to: string) {

@@ -98,6 +98,7 @@ export interface ApiSchemas {
 	Policy?: Policy;
 	PolicyAction?: PolicyAction;
 	PolicyAddresses?: PolicyAddresses;
+	PolicyConflict?: PolicyConflict;
 	PolicyDiagnostic?: PolicyDiagnostic;
 	PolicyDifference?: PolicyDifference;
 	PolicyEdit?: PolicyEdit;
@@ -116,6 +117,7 @@ export interface ApiSchemas {
 	PolicyLabels?: PolicyLabels;
 	PolicyLint?: PolicyLint;
 	PolicyMatch?: PolicyMatch;
+	PolicyMerge?: PolicyMerge;
 	PolicyNameMatch?: PolicyNameMatch;
 	PolicyNames?: PolicyNames;
 	PolicyNodeSelector?: PolicyNodeSelector;
@@ -2239,6 +2241,14 @@ export interface PolicyGroup {
 	 */
 	[k: `x-${string}`]: unknown;
 }
+export interface PolicyConflict {
+	what: string;
+	/**
+	 * YAML; empty for a deletion
+	 */
+	mine: string;
+	theirs: string;
+}
 export interface PolicyDiagnostic {
 	severity: "error" | "warning";
 	message: string;
@@ -2337,6 +2347,29 @@ export interface PolicyLint {
 	valid: boolean;
 	total: number;
 	diagnostics: PolicyDiagnostic[];
+}
+export interface PolicyMerge {
+	/**
+	 * the merged policy as YAML
+	 */
+	document: string;
+	/**
+	 * of the current policy, unless theirs was sent
+	 */
+	revision: number | null;
+	/**
+	 * the lines of both sides, if they are not the merged policy; document then has no comments
+	 */
+	merged_lines: string | null;
+	conflicts: PolicyConflict[];
+	reopened: {
+		closed_by: "mine" | "theirs";
+		sentence: string;
+	}[];
+	/**
+	 * if false, more traffic may be open again
+	 */
+	complete: boolean;
 }
 /**
  * only suggestions have the optional fields

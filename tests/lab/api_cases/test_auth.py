@@ -11,7 +11,7 @@ COOKIE_ATTRIBUTES = "; HttpOnly; Secure; SameSite=Strict; Path=/"
 LOGIN = "/api/v1/auth/token-login"
 WHOAMI = "/api/v1/auth/whoami"
 # What a document or a packet would mean: any token may ask.
-QUESTIONS = {("POST", f"/api/v1/policy/{verb}") for verb in ("diff", "explain", "test", "validate", "lint", "propose", "replay")}
+QUESTIONS = {("POST", f"/api/v1/policy/{verb}") for verb in ("diff", "explain", "test", "validate", "lint", "merge", "propose", "replay")}
 # A role of their own lets them in: tests/fabric/test_state.py.
 QUESTIONS |= {(method, f"/api/v1/caches/{SAMPLE_ID}/{SAMPLE_ID}") for method in ("PUT", "DELETE")}
 

@@ -7,11 +7,12 @@ namespace neuwerk::leaderless {
 
 namespace {
 
-// No other revision was written on top of it.
-bool is_tip(const Versions &revisions, const Version &version)
+// Returns the highest counter of this writer that the version has seen, including its own.
+std::uint64_t counter_in(const Version &version, Id writer)
 {
-	return std::none_of(revisions.rbegin(), revisions.rend(),
-			    [&](const Version &other) { return other.follows(version); });
+	const auto found = version.seen.find(writer);
+	return std::max(found == version.seen.end() ? 0 : found->second,
+			version.writer == writer ? version.counter : 0);
 }
 
 void sort_causally(Versions &revisions)
@@ -30,6 +31,30 @@ void sort_causally(Versions &revisions)
 }
 
 } // namespace
+
+bool is_tip(const Versions &revisions, const Version &version)
+{
+	return std::none_of(revisions.rbegin(), revisions.rend(),
+			    [&](const Version &other) { return other.follows(version); });
+}
+
+const Version *common_base(const Versions &candidates, const Version &tip, const Versions &others)
+{
+	const auto is_base_with = [&](const Version &base, const Version &other) {
+		return std::ranges::all_of(tip.seen, [&](const auto &seen) {
+			return std::min(seen.second, counter_in(other, seen.first)) <=
+			       counter_in(base, seen.first);
+		});
+	};
+	const auto found = std::ranges::find_if(candidates, [&](const Version &base) {
+		return tip.follows(base) &&
+		       std::ranges::any_of(others,
+					   [&](const Version &other) { return other.follows(base); }) &&
+		       std::ranges::all_of(others,
+					   [&](const Version &other) { return is_base_with(base, other); });
+	});
+	return found == candidates.end() ? nullptr : &*found;
+}
 
 void sort_and_trim_history(Versions &revisions)
 {

@@ -38,11 +38,9 @@ bool passes(const nw_decision &decision)
 	return decision.verdict == NW_VERDICT_forwarded_in_xdp;
 }
 
-std::optional<Effect> effect_of(const names::NamedExample &example)
+bool is_by_rule(const names::PolicyView &view, const nw_decision &decision)
 {
-	if (passes(example.from) == passes(example.to))
-		return std::nullopt;
-	return passes(example.to) ? Effect::opens : Effect::closes;
+	return !view.compiled.rule_name(model::Decider::of(decision)).empty();
 }
 
 class Search {
@@ -75,7 +73,7 @@ private:
 		partition.add(comparison_.internal);
 		for (const Ranges &special : comparison_.special_sources)
 			partition.add(special);
-		for (const names::PolicyView *view : {&from_, &to_}) {
+		for (const names::PolicyView *view : comparison_.views) {
 			for (const model::SourceGroup &group :
 			     view->compiled.effective(view->policy).source_groups)
 				partition.add(ranges_of(group.sources.prefixes));
@@ -83,20 +81,52 @@ private:
 				for (const auto &[alias, member] : resolved->alias_examples)
 					partition.add({{number_of(member), number_of(member)}});
 		}
-		is_complete_ &= policy::selectors_of(from_.policy) == policy::selectors_of(to_.policy);
+		for (const names::PolicyView *view : comparison_.views)
+			is_complete_ &=
+				policy::selectors_of(view->policy) == policy::selectors_of(to_.policy);
 		return partition.classes({unicast_range(true), unicast_range(false)}, {},
 					 [](Number client) { return address_at(client).is_ipv4(); });
 	}
 
-	[[nodiscard]] names::NamedExample evaluate(const model::Packet &packet, const std::string &name) const
+	// With an origin, only an opening of what was closed since then is an effect.
+	[[nodiscard]] std::optional<Effect> effect_of(const names::NamedExample &example,
+						      const auto &decide) const
 	{
-		return {{packet, names::predict(from_.compiled, from_.rules, {packet, name}).with_query(),
+		if (passes(example.from) == passes(example.to))
+			return std::nullopt;
+		if (!origin_)
+			return passes(example.to) ? Effect::opens : Effect::closes;
+		if (passes(example.from))
+			return std::nullopt;
+		const nw_decision first = decide(*origin_);
+		const bool is_closed =
+			passes(first) || (is_by_rule(from_, example.from) && !is_by_rule(*origin_, first));
+		return is_closed ? std::optional(Effect::opens) : std::nullopt;
+	}
+
+	[[nodiscard]] std::optional<Effect> effect_of(const names::NamedExample &example) const
+	{
+		return effect_of(example, [&](const names::PolicyView &view) {
+			return names::predict(view.compiled, view.rules, {example.query, example.hostname})
+				.with_query();
+		});
+	}
+
+	[[nodiscard]] names::NamedExample evaluate(const model::Packet &packet, const std::string &name)
+	{
+		const names::Prediction before = names::predict(from_.compiled, from_.rules, {packet, name});
+		names::NamedExample example{
+			{packet, before.with_query(),
 			 names::predict(to_.compiled, to_.rules, {packet, name}).with_query()},
 			name};
+		// A prediction is that of the best request, so it hides which requests were closed.
+		is_complete_ &= !(origin_ && passes(example.from) && passes(example.to) &&
+				  (before.is_intercepted || before.needs_certificate));
+		return example;
 	}
 
 	// Whether a name at a particular address changes like the name alone, or like the address alone.
-	[[nodiscard]] bool is_implied(const names::NamedExample &example) const
+	[[nodiscard]] bool is_implied(const names::NamedExample &example)
 	{
 		model::Packet elsewhere = example.query;
 		elsewhere.destination = model::placeholder_for(elsewhere.source);
@@ -145,7 +175,8 @@ private:
 	{
 		const Address client = address_at(clients.example);
 		const ClientRules rules(comparison_, client);
-		if (!spend(work_, rules.size()) || !rules.has_changed())
+		if (!spend(work_, rules.size()) || !rules.has_changed() ||
+		    (origin_ && treat_alike(*origin_, from_, client)))
 			return;
 		const TrafficClasses classes = rules.classes();
 		work_ += classes.work;
@@ -187,8 +218,11 @@ private:
 			const auto before = from_.compiled.target_of(example.from, 0),
 				   after = to_.compiled.target_of(example.to, 0);
 			const Endpoint target = (passes(example.to) ? after : before).value_or(Endpoint());
-			if (effect_of(example) || (passes(example.to) && before != after))
-				cell.add({.effect = effect_of(example).value_or(Effect::redirects),
+			const auto effect = effect_of(example, [&](const names::PolicyView &view) {
+				return policy::walk_inbound(view.compiled, packet, is_to_node);
+			});
+			if (effect || (!origin_ && passes(example.to) && before != after))
+				cell.add({.effect = effect.value_or(Effect::redirects),
 					  .direction = direction,
 					  .target = target.address,
 					  .target_port_offset = target.port},
@@ -207,8 +241,9 @@ private:
 		if (before == after)
 			return;
 		Partition by_source, by_address, by_service;
-		for (const auto *rules : {&before, &after})
-			for (const model::InboundRule &rule : *rules) {
+		for (const names::PolicyView *view : comparison_.views)
+			for (const model::InboundRule &rule :
+			     view->compiled.effective(view->policy).inbound) {
 				by_source.add(ranges_of(rule.sources));
 				by_address.add(ranges_of(rule.destinations));
 				for (const std::uint8_t protocol : rule.protocols)
@@ -237,21 +272,32 @@ private:
 	}
 
 	const Comparison &comparison_;
-	const names::PolicyView &from_ = comparison_.from, &to_ = comparison_.to;
+	const names::PolicyView &from_ = comparison_.from, &to_ = comparison_.to,
+				*origin_ = comparison_.origin;
 	Collector collector_;
 	std::size_t work_ = 0, combined_work_ = 0, inbound_work_ = 0;
 	bool is_complete_ = true;
 };
 
-} // namespace
-
-Changes access_changes(const names::PolicyView &from, const names::PolicyView &to, const sets::Lists &feeds)
+Changes changes_of(const Comparison &comparison)
 {
-	const Comparison comparison = comparison_of(from, to, feeds);
 	Changes changes = Search(comparison).run();
 	for (Change &change : changes.items)
 		change.sentence = sentence_of(change, comparison);
 	return changes;
+}
+
+} // namespace
+
+Changes access_changes(const names::PolicyView &from, const names::PolicyView &to, const sets::Lists &feeds)
+{
+	return changes_of(comparison_of(from, to, feeds));
+}
+
+Changes reopenings(const names::PolicyView &origin, const names::PolicyView &from,
+		   const names::PolicyView &to, const sets::Lists &feeds)
+{
+	return changes_of(comparison_of(from, to, feeds, &origin));
 }
 
 } // namespace neuwerk::access_review

@@ -64,4 +64,10 @@ struct Changes {
 [[nodiscard]] Changes access_changes(const names::PolicyView &from, const names::PolicyView &to,
 				     const sets::Lists &feeds);
 
+// Finds what `from` has closed since `origin`, and `to` opens again. A connection is closed if `origin`
+// allows it, or if a rule of `from` denies it where `origin` had only a default. The result is not complete
+// if HTTP or certificate rules of `from` apply to a connection that the policies treat by different rules.
+[[nodiscard]] Changes reopenings(const names::PolicyView &origin, const names::PolicyView &from,
+				 const names::PolicyView &to, const sets::Lists &feeds);
+
 } // namespace neuwerk::access_review

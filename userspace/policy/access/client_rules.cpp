@@ -174,9 +174,19 @@ struct NameSelectors {
 
 sets::SetTables set_tables_of(const Comparison &comparison)
 {
-	return (comparison.to.compiled.resolved() ? comparison.to : comparison.from)
-		.compiled.classifier()
-		.sets;
+	for (const names::PolicyView *view : comparison.views)
+		if (view->compiled.resolved())
+			return view->compiled.classifier().sets;
+	return comparison.from.compiled.classifier().sets;
+}
+
+bool have_same_settings(const names::PolicyView &one, const names::PolicyView &other)
+{
+	const auto settings_of = [](const names::PolicyView &view) {
+		return std::tuple(view.compiled.tables().gateway->has_tunnels, view.policy.default_policy,
+				  view.policy.default_mode, view.rules.has_packet_order());
+	};
+	return settings_of(one) == settings_of(other);
 }
 
 void add_special(const policy::Entries &all, std::size_t field, std::vector<Ranges> &special)
@@ -192,19 +202,26 @@ void add_special(const policy::Entries &all, std::size_t field, std::vector<Rang
 
 } // namespace
 
-Comparison comparison_of(const names::PolicyView &from, const names::PolicyView &to, const sets::Lists &feeds)
+Comparison comparison_of(const names::PolicyView &from, const names::PolicyView &to, const sets::Lists &feeds,
+			 const names::PolicyView *origin)
 {
-	const policy::Gateway &before = *from.compiled.tables().gateway,
-			      &after = *to.compiled.tables().gateway;
-	Comparison comparison{from, to, contents_of(from, to, feeds), ranges_of(after.internal)};
+	Comparison comparison{from, to, origin, {&to, &from}};
+	if (origin)
+		comparison.views.push_back(origin);
+	comparison.contents = contents_of(comparison.views, feeds);
+	comparison.internal = ranges_of(to.compiled.tables().gateway->internal);
 	add_special(to.compiled.classifier().entries, NW_FIELD_SOURCE, comparison.special_sources);
 	add_special(to.compiled.classifier().entries, NW_FIELD_DESTINATION, comparison.special_destinations);
-	comparison.has_tunnels = before.has_tunnels || after.has_tunnels;
-	comparison.differs_everywhere = before.has_tunnels != after.has_tunnels ||
-					from.policy.default_policy != to.policy.default_policy ||
-					from.policy.default_mode != to.policy.default_mode ||
-					from.rules.has_packet_order() != to.rules.has_packet_order();
+	for (const names::PolicyView *view : comparison.views)
+		comparison.has_tunnels |= view->compiled.tables().gateway->has_tunnels;
+	comparison.differs_everywhere = !have_same_settings(from, to);
 	return comparison;
+}
+
+bool treat_alike(const names::PolicyView &one, const names::PolicyView &other, const Address &client)
+{
+	return have_same_settings(one, other) &&
+	       std::ranges::equal(steps_of(one, client), steps_of(other, client), are_alike);
 }
 
 ClientRules::ClientRules(const Comparison &comparison, const Address &client)
@@ -226,6 +243,8 @@ ClientRules::ClientRules(const Comparison &comparison, const Address &client)
 		differs_everywhere_ |= !step.rule || step.rule->match.dns_hostname;
 	}
 	has_changed_ = differs_everywhere_ || count > 0;
+	if (has_changed_ && comparison.origin)
+		std::ranges::copy(steps_of(*comparison.origin, client), std::back_inserter(steps_));
 	std::erase_if(steps_, [](const Step &step) { return !step.rule; });
 }
 

@@ -22,15 +22,20 @@ struct TrafficClasses {
 
 struct Comparison {
 	const names::PolicyView &from, &to;
-	std::vector<Content> contents;
-	Ranges internal;
+	const names::PolicyView *origin;              // If it is set, its rules divide the classes too.
+	std::vector<const names::PolicyView *> views; // all of these
+	std::vector<Content> contents = {};
+	Ranges internal = {};
 	// The sources and destinations that the configuration singles out, such as resolvers.
 	std::vector<Ranges> special_sources = {}, special_destinations = {};
 	bool has_tunnels = false;
 	bool differs_everywhere = false; // A setting of the whole policy has changed.
 };
 [[nodiscard]] Comparison comparison_of(const names::PolicyView &from, const names::PolicyView &to,
-				       const sets::Lists &feeds);
+				       const sets::Lists &feeds, const names::PolicyView *origin = nullptr);
+// Whether the client meets the same rules and settings under both policies.
+[[nodiscard]] bool treat_alike(const names::PolicyView &one, const names::PolicyView &other,
+			       const Address &client);
 
 class ClientRules {
 public:

@@ -42,12 +42,11 @@ Content content_of(const std::string &feed, const sets::List &list)
 
 } // namespace
 
-std::vector<Content> contents_of(const names::PolicyView &from, const names::PolicyView &to,
-				 const sets::Lists &feeds)
+std::vector<Content> contents_of(std::span<const names::PolicyView *const> views, const sets::Lists &feeds)
 {
 	std::vector<Content> contents;
 	std::set<std::string> used;
-	for (const names::PolicyView *view : {&to, &from}) {
+	for (const names::PolicyView *view : views) {
 		for (const model::NamedSet &set : view->policy.sets)
 			contents.push_back(content_of(set));
 		if (const auto &resolved = view->compiled.resolved()) {

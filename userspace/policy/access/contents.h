@@ -1,4 +1,4 @@
-// Reads the entries of the sets and feeds that two policies use.
+// Reads the entries of the sets and feeds that some policies use.
 #pragma once
 
 #include "policy/access/access.h"
@@ -13,7 +13,7 @@ struct Content {
 	std::vector<std::string> names = {}; // sorted, as in Destinations
 };
 
-[[nodiscard]] std::vector<Content> contents_of(const names::PolicyView &from, const names::PolicyView &to,
+[[nodiscard]] std::vector<Content> contents_of(std::span<const names::PolicyView *const> views,
 					       const sets::Lists &feeds);
 
 // Adds an entry of match.hosts. ".example.com" becomes "example.com" and "*.example.com".

@@ -1,12 +1,15 @@
 // Reviews a draft or a proposal and applies it. The write fails if the policy changes after the review.
-import { post, withQuery, write } from "../../lib/api";
+import { useState } from "preact/hooks";
+import { ApiError, post, withQuery, write } from "../../lib/api";
 import type { PolicyDiagnostic, PolicyLint, PolicyProposal } from "../../lib/api_types";
 import { useLoad } from "../../lib/resource";
 import { navigate } from "../../lib/router";
 import { Field, Form, Select, type Values } from "../../ui/form";
+import type { Parent } from "../../ui/layout";
 import { Loaded, Notice, toast, Warnings } from "../../ui/states";
-import { asBase, draft, loadDocumentModule, loadEditorModule, loadSource } from "./draft";
+import { asBase, draft, loadSource } from "./draft";
 import { withoutUnsetKeys } from "./generated_yaml";
+import { type Choices, isDecided, loadMerge, type Merge, MergeNotices } from "./merge";
 import { Problems } from "./problems";
 import { Effect, TextDiff } from "./review";
 import { SourceNotice, useCurrentRevision } from "./status";
@@ -19,26 +22,36 @@ const CONFIRM_TIMES_S = {
 	"": "Needs no confirmation",
 };
 const PROBLEMS_MAX = 20;
+/** A syntax error, a base that has left the history, too many conflicts, and too large a request. */
+const MERGE_REFUSALS = [400, 404, 409, 413];
 
 export const lint = (text: string, signal?: AbortSignal) => post<PolicyLint>("policy/lint", text, signal);
 
-async function merged(base: string, mine: string, theirs: string) {
-	const [{ mergeTexts }, { mergeLines }] = await Promise.all([loadDocumentModule(), loadEditorModule()]);
-	return mergeTexts(base, mine, theirs, () => mergeLines(base, mine, theirs));
+interface Review {
+	current: Awaited<ReturnType<typeof loadSource>>;
+	text: string;
+	merge?: Merge;
+	/** It is set if no merge is possible, so that the text would undo a later revision. */
+	obstacle?: string;
 }
 
-/** `conflict` is set if the text would undo a later revision. */
-async function loadReview({ text: written, base, baseRevision, isProposal }: Props, signal: AbortSignal) {
+/** Choices hold only for the revision that they were made against. */
+type Chosen = { theirs: string; choices: Choices } | undefined;
+const choicesFor = (chosen: Chosen, theirs: string) => (chosen?.theirs === theirs ? chosen.choices : {});
+
+async function loadReview(props: Props, chosen: Chosen, signal: AbortSignal): Promise<Review> {
+	const { text: written, base, baseRevision, isProposal } = props;
 	const current = await loadSource(signal);
 	const text = isProposal && current.isGenerated ? withoutUnsetKeys(written) : written;
-	const review: { current: typeof current; text: string; isMerged?: boolean; conflict?: string } = { current, text };
-	if (base === undefined ? current.revision === baseRevision : current.text === base) return review;
-	const conflict = `This text is based on revision ${baseRevision}, so it undoes the later changes.`;
-	if (!base || !asBase(text) || !asBase(current.text)) return { ...review, conflict };
-	return merged(base, text, current.text).then(
-		(text) => ({ ...review, text, isMerged: true }),
-		(error: Error) => ({ ...review, conflict: `${error.message} ${conflict}` }),
-	);
+	if (base === undefined ? current.revision === baseRevision : current.text === base) return { current, text };
+	try {
+		const merge = await loadMerge({ ...props, text }, current.text, choicesFor(chosen, current.text), signal);
+		return { current, text: merge.text, merge };
+	} catch (error) {
+		if (!(error instanceof ApiError && MERGE_REFUSALS.includes(error.status))) throw error;
+		const obstacle = `This text is based on revision ${baseRevision}, so it undoes the later changes. The merge failed: ${error.message}`;
+		return { current, text, obstacle };
+	}
 }
 
 function openInEditor(text: string, revision: number, base?: string) {
@@ -81,89 +94,111 @@ interface Props {
 	onLeave?(): void;
 }
 
-export function ReviewAndApply(given: Props) {
-	const [props, revise] = useRevisable(given);
-	const { text, baseRevision, message, isProposal, onApplied } = props;
-	const review = useLoad(text, (signal) => loadReview(props, signal));
+interface StepProps {
+	props: Props;
+	review: Review;
+	message: string;
+	onMessage(message: string): void;
+}
+
+function ApplyForm({ props, review, problems, message, onMessage }: StepProps & { problems: PolicyDiagnostic[] }) {
+	const { current, text, merge, obstacle } = review;
+	const edit = () =>
+		obstacle ? openInEditor(text, props.baseRevision) : openInEditor(text, current.revision, asBase(current.text));
+	const consent = obstacle
+		? `Overwrite revision ${current.revision}. ${obstacle}`
+		: merge?.reopened.length && "Open the traffic that one side has closed.";
+	return (
+		<Form
+			submit="Apply"
+			actions={
+				props.isProposal && (
+					<button type="button" onClick={edit}>
+						Open in the editor
+					</button>
+				)
+			}
+			onSubmit={(values) => apply(text, current.revision, problems, values).then(props.onApplied)}
+		>
+			<SourceNotice />
+			{Boolean(consent) && (
+				<label key={current.revision} class="checkbox">
+					<input type="checkbox" required />
+					{consent}
+				</label>
+			)}
+			<div class="grid pair">
+				<Field
+					label="Message"
+					name="message"
+					value={message}
+					onInput={({ currentTarget }) => onMessage(currentTarget.value)}
+					placeholder="Reason for the change"
+				/>
+				<Select label="Roll back unless confirmed" name="confirm" options={CONFIRM_TIMES_S} initial="300" />
+			</div>
+		</Form>
+	);
+}
+
+function Validated({ revise, children, ...step }: StepProps & Parent & { revise(next: Reviewed): void }) {
+	const { props, review } = step;
+	const { current, text, obstacle } = review;
 	// The YAML diff does not wait for the validation, which takes seconds for a large policy.
-	const reviewed = review.data?.text;
-	const validation = useLoad(reviewed ?? null, (signal) => lint(reviewed ?? "", signal));
+	const validation = useLoad(text, (signal) => lint(text, signal));
 	const valid = validation.data?.valid;
 	const problems = validation.data?.diagnostics.slice(0, PROBLEMS_MAX) ?? [];
-	const latest = useCurrentRevision();
+	const origin = obstacle
+		? { baseRevision: props.baseRevision, base: props.base }
+		: { baseRevision: current.revision, base: asBase(current.text) };
 	return (
-		<Loaded resource={review}>
-			{({ current, text, isMerged, conflict }) => (
-				<>
-					{isMerged && <Notice tone="info">Your draft is merged with revision {current.revision}.</Notice>}
-					<Loaded resource={validation}>
-						{() => (
-							<Problems
-								problems={problems}
-								text={text}
-								onFixed={(text) =>
-									revise(
-										conflict
-											? { text, baseRevision, base: props.base }
-											: { text, baseRevision: current.revision, base: asBase(current.text) },
-									)
-								}
-							/>
-						)}
-					</Loaded>
-					{valid === false && (
-						<WayForward
-							{...props}
-							{...{ problems, revise }}
-							reviewed={conflict ? props : { text, baseRevision: current.revision, base: asBase(current.text) }}
-						/>
-					)}
-					{valid && <Effect key={current.revision} text={text} />}
-					<TextDiff from={current.text} to={text} />
-					{latest > current.revision && (
-						<Notice
-							tone="warn"
-							actions={
-								<button type="button" onClick={review.reload}>
-									Review again
-								</button>
-							}
-						>
-							Revision {latest} was written during this review.
-						</Notice>
-					)}
-					{valid && (
-						<Form
-							submit="Apply"
-							actions={
-								isProposal && (
-									<button
-										type="button"
-										onClick={() => openInEditor(text, baseRevision, conflict ? undefined : asBase(current.text))}
-									>
-										Open in the editor
-									</button>
-								)
-							}
-							onSubmit={(values) => apply(text, current.revision, problems, values).then(onApplied)}
-						>
-							<SourceNotice />
-							{conflict && (
-								<label key={current.revision} class="checkbox">
-									<input type="checkbox" required />
-									Overwrite revision {current.revision}. {conflict}
-								</label>
-							)}
-							<div class="grid pair">
-								<Field label="Message" name="message" defaultValue={message} placeholder="Reason for the change" />
-								<Select label="Roll back unless confirmed" name="confirm" options={CONFIRM_TIMES_S} initial="300" />
-							</div>
-						</Form>
-					)}
-				</>
-			)}
-		</Loaded>
+		<>
+			<Loaded resource={validation}>
+				{() => <Problems problems={problems} text={text} onFixed={(text) => revise({ text, ...origin })} />}
+			</Loaded>
+			{valid === false && <WayForward {...props} {...{ problems, revise }} reviewed={{ text, ...origin }} />}
+			{valid && <Effect key={current.revision} text={text} />}
+			<TextDiff from={current.text} to={text} />
+			{children}
+			{valid && <ApplyForm {...step} problems={problems} />}
+		</>
 	);
+}
+
+export function ReviewAndApply(given: Props) {
+	const [props, revise] = useRevisable(given);
+	const [chosen, setChosen] = useState<Chosen>();
+	const [typed, setTyped] = useState<string>();
+	const loaded = useLoad(props.text, (signal) => loadReview(props, chosen, signal));
+	const latest = useCurrentRevision();
+	const contentOf = (review: Review) => {
+		const { current, merge } = review;
+		const choices = choicesFor(chosen, current.text);
+		const choose = (next: Choices) => {
+			setChosen({ theirs: current.text, choices: next });
+			loaded.reload();
+		};
+		const again = (
+			<button type="button" onClick={loaded.reload}>
+				Review again
+			</button>
+		);
+		return (
+			<>
+				{merge && <MergeNotices {...{ merge, choices }} revision={current.revision} onChoose={choose} />}
+				{(!merge || isDecided(merge, choices)) && (
+					<Validated {...{ props, review, revise }} message={typed ?? props.message ?? ""} onMessage={setTyped}>
+						{latest > current.revision && (
+							<Notice tone="warn" actions={again}>
+								Revision {latest} was written during this review.
+							</Notice>
+						)}
+					</Validated>
+				)}
+			</>
+		);
+	};
+	return <Loaded resource={loaded}>{contentOf}</Loaded>;
 }
 
 export function ProposalReview({

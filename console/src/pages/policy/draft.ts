@@ -7,7 +7,7 @@ const STORAGE_KEY = "neuwerk-draft";
 /** The appliance stores no longer text with a revision, and the browser has little more room for a draft. */
 export const KEPT_CHARACTERS_MAX = 4 << 20;
 
-/** The table and the merge parse the policy in the browser. */
+/** The table and the forms parse the policy in the browser. */
 export const PARSED_CHARACTERS_MAX = 512 << 10;
 
 export interface Source {
@@ -15,7 +15,7 @@ export interface Source {
 	text: { length: number; toString(): string };
 	/** For a draft, this is the revision from which it started. */
 	revision: number;
-	/** The text of that revision, unless it is too large to merge. */
+	/** The text of that revision, unless it is too large to keep. */
 	base?: string;
 }
 

@@ -5,7 +5,9 @@
 #include "base/text.h"
 #include "controller/component/metrics_page.h"
 #include "cluster/fabric/keys.h"
+#include "controller/modes/leaderless/merged_policy.h"
 #include "controller/modes/leaderless/replication_thread.h"
+#include "controller/sets/named/named_sets.h"
 #include "store/records/records.h"
 
 namespace neuwerk::daemon {
@@ -43,9 +45,9 @@ bool has_example_key(Context &context, const ClusterNode &cluster)
 
 } // namespace
 
-LeaderlessNode::LeaderlessNode(Context &context, PolicyComponent &policy, ClusterNode &cluster,
-			       FabricNode &fabric)
-    : context_(context), policy_(policy), cluster_(cluster), fabric_(fabric)
+LeaderlessNode::LeaderlessNode(Context &context, PolicyComponent &policy, NamedSets &sets,
+			       ClusterNode &cluster, FabricNode &fabric)
+    : context_(context), policy_(policy), sets_(sets), cluster_(cluster), fabric_(fabric)
 {
 	const auto receive = [this](Link &link, fabric::NodeId from, const DirectMessages::Message &message) {
 		if (mode_ == Mode::joined && link.config().name == context_.config.gossip.records_fabric)
@@ -76,8 +78,9 @@ Result<> LeaderlessNode::open()
 	if (has_example_key(context_, cluster_))
 		mode = Mode::example_key;
 	if (!replication_)
-		replication_ =
-			std::make_unique<ReplicationThread>(context_, policy_, cluster_, fabric_, role_);
+		replication_ = std::make_unique<ReplicationThread>(
+			context_, policy_, cluster_, fabric_, role_,
+			std::bind_front(&LeaderlessNode::prepare_merge, this));
 	Result<> opened;
 	if (mode == Mode::joined)
 		run_blocking(context_.loop, [&] { opened = replication_->join(needs_merge); });
@@ -123,6 +126,16 @@ Result<> LeaderlessNode::merge()
 	if (replication_->await(first_peer_timeout, &RecordsStatus::has_peer).has_peer())
 		replication_->await(first_peer_timeout, &RecordsStatus::has_fetched_all);
 	return {};
+}
+
+Result<leaderless::PolicyText> LeaderlessNode::prepare_merge(const leaderless::Divergence &divergence)
+{
+	const auto compile = [this](const model::Policy &policy) {
+		return context_.loop.call([&] { return policy_.controller().compile(policy); });
+	};
+	return merged_policy(divergence,
+			     {compile, std::bind_front(&Policies::with_defaults, &policy_.policies()),
+			      sets_.lists(sets::ListKind::feed)});
 }
 
 void LeaderlessNode::drain()

@@ -11,14 +11,16 @@ namespace neuwerk::daemon {
 
 class ClusterNode;
 class FabricNode;
+class NamedSets;
 class PolicyComponent;
 class ReplicationThread;
 struct Context;
 
 class LeaderlessNode final : public Component {
 public:
-	using Dependencies = Needs<PolicyComponent, ClusterNode, FabricNode>;
-	LeaderlessNode(Context &context, PolicyComponent &policy, ClusterNode &cluster, FabricNode &fabric);
+	using Dependencies = Needs<PolicyComponent, NamedSets, ClusterNode, FabricNode>;
+	LeaderlessNode(Context &context, PolicyComponent &policy, NamedSets &sets, ClusterNode &cluster,
+		       FabricNode &fabric);
 	~LeaderlessNode() override;
 
 	Result<> start(Phase phase) override;
@@ -49,11 +51,13 @@ private:
 	[[nodiscard]] Result<> open();
 	[[nodiscard]] Result<> catch_up();
 	[[nodiscard]] Result<> merge();
+	[[nodiscard]] Result<leaderless::PolicyText> prepare_merge(const leaderless::Divergence &divergence);
 	[[nodiscard]] Result<> acknowledge(const std::string &author);
 	void await_members(const api::Call &call, api::Response &response) const;
 
 	Context &context_;
 	PolicyComponent &policy_;
+	NamedSets &sets_;
 	ClusterNode &cluster_;
 	FabricNode &fabric_;
 	PairRole role_;

@@ -86,7 +86,8 @@ std::vector<std::string> RecordsStatus::warnings() const
 		warn("policy conflict: ", conflicts.size() - all.size() == 1 ? "revision " : "revisions ",
 		     losers,
 		     " lost to a concurrent write: review `neuwerkctl policy history`, then run "
-		     "`neuwerkctl cluster acknowledge`");
+		     "`neuwerkctl cluster acknowledge`",
+		     merge_obstacle.empty() ? "" : ". No automatic merge: ", merge_obstacle);
 	for (const RecordsMember &member : members) {
 		if (const std::string obstacle = member.obstacle(0); !obstacle.empty())
 			warn("member ", member.label(), ": ", obstacle);

@@ -32,6 +32,7 @@ struct RecordsStatus {
 	std::size_t record_count = 0;
 	std::vector<RecordsMember> members = {};
 	std::vector<leaderless::Conflict> conflicts = {};
+	std::string merge_obstacle = {}; // why the conflicts are not merged; empty if that is not known
 
 	[[nodiscard]] bool has_peer() const;
 	[[nodiscard]] bool has_fetched_all() const; // from at least one peer

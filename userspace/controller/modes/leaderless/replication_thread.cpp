@@ -21,12 +21,15 @@ constexpr std::string_view compiling = "it is compiling the policy";
 } // namespace
 
 ReplicationThread::ReplicationThread(Context &context, PolicyComponent &policy, ClusterNode &cluster,
-				     FabricNode &fabric, const PairRole &role)
+				     FabricNode &fabric, const PairRole &role,
+				     PolicyMerger::Prepare prepare_merge)
     : context_(context), policy_(policy), store_(cluster.store()), links_(fabric.links()), role_(role),
       versions_(store_, cluster.sealing(), *this,
 		context.config.gossip.node_name.empty() ? boost::asio::ip::host_name()
 							: context.config.gossip.node_name),
-      replicator_(*this, versions_, versions_.replica()), status_{context.config.gossip.records_fabric}
+      replicator_(*this, versions_, versions_.replica()),
+      merger_(versions_, context.clock, std::move(prepare_merge)),
+      status_{context.config.gossip.records_fabric}
 {
 	loop_.every(tick_period, [this] { tick(); });
 	loop_.every(expiry_period, [this] { (void)versions_.replica().remove_expired(); });
@@ -49,6 +52,7 @@ void ReplicationThread::stop()
 	cancel_waits();
 	loop_.stop();
 	thread_.join();
+	merger_.finish();
 	store_.intercept({});
 }
 
@@ -159,10 +163,21 @@ void ReplicationThread::tick()
 	logged_ = std::move(warnings);
 }
 
+// The member with the lowest id among those that share records writes the merge, once it has all revisions.
+void ReplicationThread::merge_policies()
+{
+	if (!is_joined_ || !versions_.load())
+		return;
+	const auto comes_first = [this](const RecordsMember &member) {
+		return member.peer && (member.id < roster_.own_id() || !member.peer->is_fetched);
+	};
+	merger_.poll([&] { return std::ranges::none_of(roster_.members(replicator_.peers()), comes_first); });
+}
+
 // Lets the controller enforce the stored policy, and gets the outcome for the other members.
 void ReplicationThread::check_enforcement()
 {
-	if (std::exchange(is_checking_policy_, true))
+	if (merger_.holds_enforcement() || std::exchange(is_checking_policy_, true))
 		return;
 	(void)context_.loop.post([this, count = versions_.policy_change_count()] {
 		policy_.controller().repository_changed();
@@ -180,6 +195,7 @@ void ReplicationThread::check_enforcement()
 void ReplicationThread::publish()
 {
 	(void)versions_.keep_displaced_policy(); // repeated until it succeeds
+	merge_policies();
 	const bool is_compiling = checked_policy_count_ != versions_.policy_change_count();
 	replicator_.set_fault(is_compiling ? std::string(compiling) : policy_fault_);
 	replicator_.tick();
@@ -189,7 +205,9 @@ void ReplicationThread::publish()
 	const leaderless::Replica &replica = versions_.replica();
 	// Only this thread writes status_, so it may read it without the lock.
 	auto conflicts = status_.sequence == replica.sequence() ? status_.conflicts : versions_.conflicts();
+	std::string merge_obstacle = merger_.obstacle();
 	const std::lock_guard lock(mutex_);
+	status_.merge_obstacle = std::move(merge_obstacle);
 	status_.sequence = replica.sequence();
 	status_.digest = replica.digest();
 	status_.record_count = replica.table().size();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "controller/modes/raft/cluster_node.h"
+#include "controller/modes/leaderless/policy_merger.h"
 #include "controller/modes/leaderless/roster.h"
 #include "controller/modes/leaderless/seniority.h"
 
@@ -11,7 +12,7 @@ namespace neuwerk::daemon {
 class ReplicationThread final : leaderless::Host {
 public:
 	ReplicationThread(Context &context, PolicyComponent &policy, ClusterNode &cluster, FabricNode &fabric,
-			  const PairRole &role);
+			  const PairRole &role, PolicyMerger::Prepare prepare_merge);
 	~ReplicationThread() override;
 
 	// Starts to version and replicate writes. A new node keeps its defaults back until share_defaults(),
@@ -40,6 +41,7 @@ private:
 	[[nodiscard]] Result<> mark_joined();
 	void refresh_members();
 	void tick();
+	void merge_policies();
 	void check_enforcement();
 	void publish();
 
@@ -53,6 +55,7 @@ private:
 	// Only the thread uses these.
 	leaderless::VersionedStore versions_;
 	leaderless::Replicator replicator_;
+	PolicyMerger merger_;
 	Roster roster_;
 	bool is_joined_ = false, has_shared_defaults_ = false, is_checking_policy_ = false;
 	std::uint64_t checked_policy_count_ = 0;

@@ -5,6 +5,7 @@
 #include "features/status/query_reader.h"
 #include "features/status/traffic_routes.h"
 #include "features/suggest/node/lint_route.h"
+#include "features/suggest/node/merge_route.h"
 #include "features/suggest/node/responses.h"
 #include "features/suggest/node/proposal_routes.h"
 
@@ -133,13 +134,14 @@ void PolicyAdvisor::add_routes(api::Routes &routes, api::Services &services)
 {
 	ProposalDependencies deps{services, status_, dns_,
 				  std::bind_front(&PolicyAdvisor::rule_page, this, std::ref(services))};
-	// Each of these requests compiles the policy twice on the control thread.
+	// Each of these requests compiles the policy several times on the control thread.
 	const auto one_at_a_time = [&](auto handle) {
 		return [this, deps, handle](const api::Call &call) {
 			const std::unique_lock lock(proposal_mutex_, proposal_wait);
 			return lock ? handle(deps, call)
-				    : api::error_response(503,
-							  "another suggestion is being computed: try again");
+				    : api::error_response(
+					      503,
+					      "another suggestion or merge is being computed: try again");
 		};
 	};
 	const auto add = [&](std::string_view path, auto handle, api::Documentation documentation) {
@@ -165,6 +167,10 @@ void PolicyAdvisor::add_routes(api::Routes &routes, api::Services &services)
 	    {.summary = "List the errors and warnings of a document with their lines and fixes",
 	     .request = "#Policy",
 	     .response = lint_schema});
+	add("/api/v1/policy/merge", one_at_a_time(merge_policies),
+	    {.summary = "Merge two policies that have the same base",
+	     .request = merge_request_schema,
+	     .response = merge_schema});
 	add("/api/v1/policy/suggestions", one_at_a_time(suggest_rules),
 	    {.summary = "Suggest rules from findings, and list unused rules",
 	     .response = "#PolicyProposal",

@@ -1,4 +1,5 @@
-// Serves the routes that help to write a policy: the rule table, diagnostics, suggestions and proposals.
+// Serves the routes that help to write a policy: the rule table, diagnostics, suggestions, proposals and
+// merges.
 #pragma once
 
 #include "api/handling/services.h"

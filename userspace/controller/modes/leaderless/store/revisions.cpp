@@ -52,32 +52,6 @@ Numbered numbered_history(const Replica &replica)
 	return numbered;
 }
 
-Item revision_of(Content content, const Replica &replica, std::int64_t written_ms)
-{
-	json::object record = parse_part(content["record"]);
-	record.erase("delta");
-	content["record"] = json::serialize(record);
-	Revision revision{.number = static_cast<std::uint64_t>(integer_of(record, "revision")),
-			  .document_hash = document_hash_of(content),
-			  .conflicts = unacknowledged_conflicts(replica)};
-	revision.conflicts.resize(std::min(revision.conflicts.size(), conflict_limit_count));
-	if (content.contains("confirmation")) {
-		json::object confirmation = parse_part(content["confirmation"]);
-		const Numbered history = numbered_history(replica);
-		const auto previous = history.find(
-			static_cast<std::uint64_t>(integer_of(confirmation, "previous_revision")));
-		if (previous != history.end())
-			revision.fallback = previous->second->is_default() ? first_policy_fallback
-									   : previous->second->revision.id;
-		confirmation["window_ms"] = integer_of(confirmation, "deadline_ms") - written_ms;
-		content["confirmation"] = json::serialize(confirmation);
-	}
-	Version version{.name = std::string(policy_name), .revision = std::move(revision)};
-	for (const Version &first : replica.versions_of(first_policy_name))
-		version.seen[first.writer] = first.counter;
-	return {std::move(version), std::move(content)};
-}
-
 // Returns nullopt also while the fallback has not arrived, because the rollback needs it.
 std::optional<std::string> confirmation_of(const Numbered &history, Projection &projection)
 {
@@ -113,6 +87,32 @@ std::vector<Id> unacknowledged_conflicts(const Replica &replica)
 	std::erase_if(conflicts,
 		      [&](Id id) { return replica.table().contains(text(key::acknowledged_conflicts, id)); });
 	return conflicts;
+}
+
+Item revision_of(Content content, const Replica &replica, std::int64_t written_ms)
+{
+	json::object record = parse_part(content["record"]);
+	record.erase("delta");
+	content["record"] = json::serialize(record);
+	Revision revision{.number = static_cast<std::uint64_t>(integer_of(record, "revision")),
+			  .document_hash = document_hash_of(content),
+			  .conflicts = unacknowledged_conflicts(replica)};
+	revision.conflicts.resize(std::min(revision.conflicts.size(), conflict_limit_count));
+	if (content.contains("confirmation")) {
+		json::object confirmation = parse_part(content["confirmation"]);
+		const Numbered history = numbered_history(replica);
+		const auto previous = history.find(
+			static_cast<std::uint64_t>(integer_of(confirmation, "previous_revision")));
+		if (previous != history.end())
+			revision.fallback = previous->second->is_default() ? first_policy_fallback
+									   : previous->second->revision.id;
+		confirmation["window_ms"] = integer_of(confirmation, "deadline_ms") - written_ms;
+		content["confirmation"] = json::serialize(confirmation);
+	}
+	Version version{.name = std::string(policy_name), .revision = std::move(revision)};
+	for (const Version &first : replica.versions_of(first_policy_name))
+		version.seen[first.writer] = first.counter;
+	return {std::move(version), std::move(content)};
 }
 
 Result<Item> revision_of_write(Operations operations, const state::Store &store, const Replica &replica,

@@ -14,6 +14,8 @@ inline constexpr std::int64_t merged_first_policy_ms = 1, cluster_first_policy_m
 [[nodiscard]] bool is_first_policy(const std::string &history_record);
 [[nodiscard]] std::vector<Id> unacknowledged_conflicts(const Replica &replica);
 
+// Returns the version for these parts. It carries the unacknowledged conflicts.
+[[nodiscard]] Item revision_of(Content content, const Replica &replica, std::int64_t written_ms);
 // Returns the version for a commit or a confirmation of the policy controller.
 [[nodiscard]] Result<Item> revision_of_write(Operations operations, const state::Store &store,
 					     const Replica &replica, std::int64_t now_ms);

@@ -152,6 +152,13 @@ Result<state::Index> VersionedStore::write(state::Write write)
 	return written.transform([this] { return store_.applied_index(); });
 }
 
+Result<> VersionedStore::write_merge(PolicyText merged)
+{
+	auto revision = NW_TRY(revision_of_merge(std::move(merged), store_, replica_, host_.now_ms()));
+	revision.content.emplace("node", node_name_);
+	return replica_.write({std::move(revision)});
+}
+
 Result<> VersionedStore::keep_displaced_policy()
 {
 	const Version *first = replica_.find(displaced_policy_);

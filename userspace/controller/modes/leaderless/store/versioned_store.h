@@ -2,8 +2,7 @@
 #pragma once
 
 #include "base/crypto/crypto.h"
-#include "cluster/leaderless/replica.h"
-#include "store/state/state.h"
+#include "controller/modes/leaderless/store/divergence.h"
 
 namespace neuwerk::leaderless {
 
@@ -40,6 +39,12 @@ public:
 	[[nodiscard]] bool has_policy() const;
 
 	[[nodiscard]] std::vector<Conflict> conflicts() const; // unacknowledged, newest first
+	// These two apply to diverged_versions(), which must not be empty.
+	[[nodiscard]] Result<Divergence> divergence() const
+	{
+		return divergence_of(store_, replica_);
+	}
+	[[nodiscard]] Result<> write_merge(PolicyText merged);
 	[[nodiscard]] Replica &replica()
 	{
 		return replica_;

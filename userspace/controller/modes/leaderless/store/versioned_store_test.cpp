@@ -4,59 +4,15 @@
 #include "store/records/integration_record.h"
 #include "base/json_fields.h"
 #include "base/text.h"
+#include "controller/modes/leaderless/store/test_member.h"
 #include "store/identity/keyset.h"
 #include "store/records/records.h"
-#include "store/state/temporary_store.h"
 
 #include <doctest/doctest.h>
 
 namespace neuwerk::leaderless {
 
 namespace {
-
-struct Member final : Host {
-	explicit Member(std::int64_t &shared_ms) : clock_ms(shared_ms)
-	{
-		REQUIRE(versions.load());
-	}
-	[[nodiscard]] Instant now() const override
-	{
-		return {};
-	}
-	[[nodiscard]] std::int64_t now_ms() const override
-	{
-		return clock_ms++;
-	}
-	[[nodiscard]] Id random_id() override
-	{
-		return hash_of(crypto::random_uuid());
-	}
-	void send(Id, std::string) override {}
-
-	void put(std::string_view key, const std::string &value)
-	{
-		REQUIRE(versions.write({{state::put(std::string(key), value)}, "test"}));
-	}
-	[[nodiscard]] std::string get(std::string_view key) const
-	{
-		return store->get(key).value().value_or(state::Record{.value = "absent"}).value;
-	}
-	void fetch_from(Member &other)
-	{
-		for (const auto &[name, all] : other.versions.replica().table())
-			for (const Version &version : all) {
-				Content content = other.versions.read(version.id).value();
-				other.versions.prepare_to_send(content);
-				versions.prepare_to_store(content);
-				REQUIRE(versions.replica().merge({{version, content}}));
-			}
-	}
-
-	std::int64_t &clock_ms;
-	state::TemporaryStore store;
-	crypto::SealingKey sealing{"local-v1", crypto::random_bytes(32)};
-	VersionedStore versions{*store, sealing, *this};
-};
 
 struct TwoStores {
 	void exchange()
@@ -66,7 +22,7 @@ struct TwoStores {
 		CHECK(a.versions.replica().digest() == b.versions.replica().digest());
 	}
 	std::int64_t clock_ms = 1'000'000;
-	Member a{clock_ms}, b{clock_ms};
+	TestMember a{clock_ms}, b{clock_ms};
 };
 
 } // namespace
@@ -105,7 +61,7 @@ TEST_CASE_FIXTURE(TwoStores, "secrets open with the key of each member")
 
 TEST_CASE_FIXTURE(TwoStores, "concurrent rotations keep both keys, and a retired key stays retired")
 {
-	const auto rotate = [](Member &member, const std::string &retired) {
+	const auto rotate = [](TestMember &member, const std::string &retired) {
 		auto keys = identity::parse_keyset(member.get(records::key::signing_keys))
 				    .value_or(identity::KeySet());
 		REQUIRE(identity::rotate_to(keys,
@@ -118,7 +74,7 @@ TEST_CASE_FIXTURE(TwoStores, "concurrent rotations keep both keys, and a retired
 	exchange();
 	const std::string second = rotate(a, first), third = rotate(b, "");
 	exchange();
-	for (const Member *member : {&a, &b}) {
+	for (const TestMember *member : {&a, &b}) {
 		const auto keys = identity::parse_keyset(member->get(records::key::signing_keys)).value();
 		REQUIRE(keys.keys.size() == 3);
 		CHECK(keys.active_kid == third);

@@ -1,0 +1,102 @@
+"""One administrator reviews a draft after another has applied a change. Real packets check the result."""
+from browser import EDITOR, TIMEOUT_S, Browser, Keys
+from lab.appliance import LiveTest, eventually, main
+from lab.hosts import CLIENT
+from lab.office import POLICY, Visit, office, passes
+
+BASE = POLICY.read_text().partition("\ntests:")[0]
+SOURCE_CODE = "      - id: source-code\n"
+BLOCK = "      - {id: block, action: deny, match: {hosts: [git.example.com], proto: tcp, dst_ports: [443]}} # incident\n"
+CLONE = Visit(CLIENT, "git.example.com", 443)
+MARKUP = "<u>x</u>"
+
+
+class Merge(LiveTest):
+    @classmethod
+    def make(cls):
+        return office("merge")
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.browser = cls.enterClassContext(Browser(cls.appliance))
+        cls.browser.log_in()
+
+    def review(self, mine, theirs, base=BASE):
+        browser = self.browser
+        self.addCleanup(lambda: self.assertEqual(browser.errors(), []))
+        self.appliance.apply(base)
+        eventually(lambda: passes(self.appliance, CLONE, 1), "the base allows the clone", TIMEOUT_S)
+        browser.go("/policy", f"Revision {self.appliance.ctl('policy', 'status')['revision']}")
+        browser.go("/policy/editor?line=1", "Everything that no rule allows")
+        browser.wait(lambda: browser.evaluate(f"{EDITOR}.activeElement"), "the editor has the focus")
+        browser.driver.switch_to.active_element.send_keys(Keys.CONTROL, "a")
+        browser.press(Keys.BACKSPACE)
+        browser.paste(mine)
+        browser.see("Draft not applied")
+        self.appliance.apply(theirs)
+        browser.click("Review changes")
+        browser.see("merged with revision")
+
+    def apply(self):
+        self.browser.fill(confirm="")
+        self.browser.click("Apply")
+        self.browser.see_no("Draft not applied")
+        return self.appliance.ctl_run("policy", "get").stdout
+
+    def test_a_renamed_allow_stays_behind_a_new_deny(self):
+        theirs = BASE.replace(SOURCE_CODE, BLOCK + SOURCE_CODE)
+        self.review(BASE.replace("id: source-code", "id: git # renamed"), theirs)
+        self.assertEqual(self.apply(), theirs.replace("id: source-code", "id: git # renamed"))
+        self.assertFalse(passes(self.appliance, CLONE, 0.3))
+
+    def test_each_conflict_gets_its_own_answer_and_the_block_stays(self):
+        browser, base = self.browser, BASE.replace("old-mirror", f"'{MARKUP}'")
+        theirs = base.replace(SOURCE_CODE, BLOCK + SOURCE_CODE).replace("[80]", "[81]").replace("[25]", "[26]")
+        self.review(base.replace("[80]", "[82]").replace("[25]", "[27]"), theirs, base)
+        browser.see(f"Both sides change rule 'ci-runners/{MARKUP}'", "Both sides change rule 'web-servers/no-mail'")
+        browser.inspect("merge-conflicts")
+        browser.click("Use your version", "fieldset:first-of-type label")
+        self.assertIsNone(browser.find("button", "Apply"))
+        browser.click("Keep revision", "fieldset:last-of-type label")
+        self.assertEqual(self.apply(), theirs.replace("[81]", "[82]"))
+        self.assertFalse(passes(self.appliance, CLONE, 0.3))
+
+    def test_a_new_rule_follows_a_renamed_set_and_the_comments_stay(self):
+        base = BASE + "sets:\n  - {id: partners, entries: [192.0.2.7]}\n"
+        theirs = base.replace(SOURCE_CODE, "      - {id: to, action: allow, match: {dst_sets: [partners]}} # theirs\n" + SOURCE_CODE)
+        self.review("# mine\n" + base.replace("partners", "vendors"), theirs, base)
+        self.assertEqual(self.apply(), "# mine\n" + theirs.replace("partners", "vendors"))
+
+    def test_a_proposal_merges_with_a_revision_that_follows_it(self):
+        browser = self.browser
+        self.appliance.apply(BASE)
+        browser.go(f"/explain?from={CLIENT}&to=192.0.2.9&port=8443", "default policy")
+        browser.click("Propose a rule")
+        browser.see("gain access to 192.0.2.9")
+        self.appliance.apply(BASE.replace(SOURCE_CODE, BLOCK + SOURCE_CODE))
+        browser.click("Review again")
+        browser.see("merged with revision")
+        browser.fill(confirm="")
+        browser.click("Apply")
+        eventually(lambda: self.appliance.explain("192.0.2.9", "tcp", 8443)["allowed"], "the proposal is enforced", TIMEOUT_S)
+        self.assertIn(BLOCK, self.appliance.ctl_run("policy", "get").stdout)
+
+    def test_a_merge_that_opens_what_the_other_closed_needs_consent(self):
+        browser = self.browser
+        wider = "      - {id: wider, action: allow, match: {hosts: ['*.example.com'], proto: tcp, dst_ports: [443]}}\n"
+        self.review(BASE.replace("      - id: old-mirror", wider + "      - id: old-mirror"), BASE.replace("[22, 443]", "[22]"))
+        browser.see("opens traffic that one side has closed", "gain access to git.example.com on TCP port 443")
+        browser.inspect("merge-reopened")
+        browser.fill(message="kept")
+        self.assertFalse(browser.evaluate("document.querySelector('dialog form').checkValidity()"))
+        self.appliance.apply(BASE.replace("[22, 443]", "[23]"))
+        browser.click("Review again")
+        browser.see_no("was written during this review")
+        browser.click("Open the traffic that one side has closed", "label")
+        self.assertIn("wider", self.apply())
+        self.assertEqual(self.appliance.ctl("policy", "history")[0]["message"], "kept")
+
+
+if __name__ == "__main__":
+    main()
