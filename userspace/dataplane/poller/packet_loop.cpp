@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 namespace neuwerk::dataplane {
 
@@ -55,6 +56,8 @@ void PacketLoop::serve_background(DataPorts &ports, std::uint64_t now_ns)
 {
 	ports_ = &ports;
 	parts_.maps.read_events();
+	if (std::exchange(is_netlink_silent_, false) && held_.is_empty() && early_.count() == 0)
+		next_rare_ns_ = std::min(now_ns + rare_ns, next_tidy_ns_);
 	if (now_ns >= next_rare_ns_)
 		serve_rarely(now_ns);
 	advance(ports, now_ns);
@@ -313,10 +316,10 @@ FlowSharing &PacketLoop::sharing()
 
 void PacketLoop::after_sleep(const Sleep &sleep)
 {
-	if (std::ranges::any_of(parts_.netlink.fds(), [&](int fd) { return sleep.was_woken_by(fd); }))
+	is_netlink_silent_ =
+		std::ranges::none_of(parts_.netlink.fds(), [&](int fd) { return sleep.was_woken_by(fd); });
+	if (!is_netlink_silent_)
 		next_rare_ns_ = 0;
-	else if (held_.is_empty() && early_.count() == 0) // The sleep has shown that netlink has nothing.
-		next_rare_ns_ = std::min(now_monotonic_ns() + rare_ns, next_tidy_ns_);
 }
 
 void PacketLoop::count(nw_verdict verdict, Traffic traffic) const

@@ -50,7 +50,7 @@ public:
 	[[nodiscard]] std::uint64_t next_due_ns(std::uint64_t now_ns) const;
 	[[nodiscard]] FlowSharing &sharing(); // The first call starts it.
 
-	// Only the first worker calls these two.
+	// Only the first worker calls these two. after_sleep() runs without the lock.
 	void serve_background(DataPorts &ports, std::uint64_t now_ns);
 	void after_sleep(const Sleep &sleep);
 
@@ -83,6 +83,7 @@ private:
 	std::uint64_t resolved_before_ = 0;
 	std::uint64_t next_rare_ns_ = 0;
 	std::uint64_t next_tidy_ns_ = 0;
+	bool is_netlink_silent_ = false; // The last sleep has shown that netlink has nothing.
 };
 
 } // namespace neuwerk::dataplane
