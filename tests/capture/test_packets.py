@@ -11,6 +11,7 @@ from captures import TIMEOUT_S, Capture, program_ids
 from lab import ipv6
 from lab.appliance import PORTS, Appliance, LiveTest, eventually, main, measured, rule
 from lab.hosts import APPLIANCE, CLIENT, FAR, TcpServer, UdpServer, answer_lines, ask, ask_udp
+from lab.suspension import suspend
 from lab.traffic import Background
 
 WEB, ECHO, SINK, MAIL, OTHER = 7001, 7002, 7003, 7025, 7099
@@ -123,7 +124,7 @@ class Native(Generic):
         def flood_unread(*words):
             with Capture(self.appliance, *words) as capture:
                 before, payload = self.appliance.count("denied_by_rule"), bytes(300)
-                os.kill(self.appliance.daemon.pid, signal.SIGSTOP)
+                suspend(self.appliance.daemon.pid)
                 try:
                     for _ in range(15_000):
                         self.udp.sendto(payload, (FAR, MAIL))

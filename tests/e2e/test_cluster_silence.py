@@ -10,6 +10,7 @@ import time
 from lab.appliance import eventually, main, measured
 from lab.cluster import Cluster, ClusterTest
 from lab.surroundings import Disk
+from lab.suspension import suspend
 
 PATIENCE_S = 1.5  # the longest time between two acknowledged writes of a client
 DISK_MIB = 300
@@ -100,7 +101,7 @@ class Silence(ClusterTest):
         asking = [threading.Thread(target=ask, daemon=True) for _ in range(4)]
 
         def freeze():
-            os.kill(pid, signal.SIGSTOP)
+            suspend(pid)
             for each in asking:
                 each.start()
 

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from lab.appliance import BINARIES, Appliance, LiveTest, eventually, main, measured, policy_of, rule
 from lab.hosts import FAR, TcpServer, answer_lines
+from lab.suspension import suspend
 
 DENIED, DENIED_PORT = "198.51.100.200", 5000  # the generator's port
 SILENT = "198.51.100.201"  # allowed, but nobody answers there
@@ -147,7 +148,7 @@ class Flood(LiveTest):
         poller = eventually(self.appliance.poller_pid, "the poller answers")
         before = balance()
         with self.appliance.client.socket(socket.SOCK_DGRAM) as mine:
-            os.kill(poller, signal.SIGSTOP)  # its ring holds 2048 packets
+            suspend(poller)  # its ring holds 2048 packets
             try:
                 for port in range(10_000, 30_000):
                     mine.sendto(b"first", (SILENT, port))

@@ -10,6 +10,7 @@ import time
 
 from lab.appliance import Appliance, LiveTest, eventually, main, measured
 from lab.hosts import FAR, SERVER, TcpServer, UdpServer, answer_lines, ask, ask_udp
+from lab.suspension import suspend
 
 CHUNK_BYTES, PAUSE_S = 32 << 10, 0.05  # 640 kB/s: the server paces
 SAME_PORTS = range(20000, 20040)  # taken by several clients towards one remote, so that NAT must choose others
@@ -116,7 +117,7 @@ class Kill:
         """neuwerkd is stopped meanwhile, so that the gap lasts as long as the test looks at it."""
         flows_before = len(self.appliance.flows())
         poller = eventually(self.appliance.poller_pid, "the poller answers")
-        os.kill(self.appliance.daemon.pid, signal.SIGSTOP)
+        suspend(self.appliance.daemon.pid)
         try:
             os.kill(poller, signal.SIGKILL)
             dropped = self.appliance.xdp_count_by_bpftool("dropped_no_poller")

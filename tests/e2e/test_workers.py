@@ -12,6 +12,7 @@ from pathlib import Path
 from lab.appliance import PORTS, Appliance, LiveTest, eventually, main, measured
 from lab.dns_proxy import Upstream, exchange, query
 from lab.hosts import FAR, Host
+from lab.suspension import suspend
 
 PORT, FLOWS = 7700, 64
 CORES = sorted(os.sched_getaffinity(0))
@@ -110,7 +111,7 @@ class Workers(LiveTest):
 
     def test_the_next_poller_serves_the_frames_in_all_rings(self):
         pid = self.appliance.poller_pid()
-        os.kill(pid, signal.SIGSTOP)
+        suspend(pid)
         self.addCleanup(self.appliance.warm_up)
         before = self.appliance.dump("poller_verdicts")
         with self.appliance.client.socket(socket.SOCK_DGRAM) as client:
@@ -142,7 +143,7 @@ class Workers(LiveTest):
         pid = self.appliance.poller_pid()
 
         def stopped_in_pause():
-            os.kill(pid, signal.SIGSTOP)
+            suspend(pid)
             return self.slow_path("pausing_workers") or os.kill(pid, signal.SIGCONT)
         with self.steady_load():
             eventually(stopped_in_pause, "a worker pauses", 60)

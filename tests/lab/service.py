@@ -25,6 +25,7 @@ from lab.dns_proxy import AAAA, A, Upstream, exchange, open_world, query, record
 from lab.hosts import FAR
 from lab.ipv6 import CLIENT as CLIENT6, FAR as FAR6, INSIDE as INSIDE6, add_ipv6, pings
 from lab.origins import Origin, server_context
+from lab.suspension import are_stopped, thread_stats
 
 NAME, OTHER_NAME = "www.origin.test", "other.origin.test"  # The servers' certificate covers *.origin.test.
 HTTP, HTTPS, HTTPS12 = 80, 443, 1443  # The last one speaks TLS 1.2 at most.
@@ -193,11 +194,10 @@ class ServiceTest(LiveTest):
         return "\n".join(line for line in self.appliance.ctl_run("flow", "list", check=True).stdout.splitlines() if " proxied " not in line)
 
     def thread_stats(self, pid):
-        return [path.read_text() for path in Path(f"/proc/{pid}/task").glob("*/stat")]
+        return thread_stats(pid)
 
     def is_suspended(self, pid):
-        """On a busy machine, the other threads run on until the one that got SIGSTOP has had a turn."""
-        return {stat.rpartition(") ")[2][:1] for stat in self.thread_stats(pid)} == {"T"}
+        return are_stopped(self.thread_stats(pid))
 
     def proxy_pid(self):
         """0 while none runs."""

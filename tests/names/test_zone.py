@@ -1,8 +1,6 @@
 """Tests that a DNS answer waits for the other gateways of the zone, with real packets through another node."""
 import contextlib
-import os
 import re
-import signal
 
 from lab import dns_proxy
 from lab.appliance import eventually, main, policy_of, rule
@@ -10,6 +8,7 @@ from lab.cluster import NETWORK, Cluster, ClusterTest, Node
 from lab.dns_proxy import WEB, Upstream, exchange, query, reaches
 from lab.fabric_daemons import await_whole, fabric
 from lab.hosts import FAR, TcpServer, answer_lines
+from lab.suspension import suspend
 
 FIRST_SYN_S = 0.9  # Linux repeats a SYN after 1 s.
 WAIT_MS = 1000  # the default
@@ -57,8 +56,7 @@ class Zone(ClusterTest):
         self.assertEqual(metric(asked, "dns_grant_unconfirmed_total"), 0)
 
         waited_s = metric(asked, "dns_grant_wait_seconds_total")
-        os.kill(failing.daemon.pid, signal.SIGSTOP)
-        os.waitid(os.P_PID, failing.daemon.pid, os.WSTOPPED | os.WNOWAIT)  # Until then, a thread may still confirm a grant.
+        suspend(failing.daemon.pid)
         addresses = [self.look_up() for _ in range(20)]
         self.assertTrue(reaches(other.client, addresses[-1], patience_s=FIRST_SYN_S))
         self.assertEqual(metric(asked, "dns_grant_unconfirmed_total"), 20)

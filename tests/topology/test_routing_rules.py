@@ -15,6 +15,7 @@ from lab.hosts import APPLIANCE, CLIENT, FAR, SERVER, ask
 from lab.ipv6 import CLIENT as CLIENT6, FAR as FAR6, ip
 from lab.routed_site import BACKUP, BACKUP6, BACKUP_ROUTER, DATA_PORTS, GUEST, MODEM, MODEM_ROUTER, LineServer, add_lines, line_of, open_socket
 from lab.service import HTTPS, NAME, RESET, request
+from lab.suspension import suspend
 
 WG_QUICK = ("not fwmark 201 table 201", "table main suppress_prefixlength 0")
 
@@ -125,7 +126,7 @@ class Generic(RoutingTest):
         eventually(lambda: self.own_rules() == usual, "the copies are gone")
 
     def test_the_kernel_forwards_nothing_while_neuwerkd_cannot_repair(self):
-        os.kill(self.appliance.daemon.pid, signal.SIGSTOP)
+        suspend(self.appliance.daemon.pid)
         self.addCleanup(os.kill, self.appliance.daemon.pid, signal.SIGCONT)
         self.addCleanup(self.gate.run, "sysctl", "-w", "net.ipv6.conf.all.forwarding=0")
         self.gate.run("sysctl", "-w", "net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1", check=True)
