@@ -125,6 +125,19 @@ class Running(InFolder):
         self.assertRegex(self.summary(), "busy .*ok\nidle-broken .*FAILED\nidle-waits .*ok\nboth .*FAILED")
         self.assertEqual((both.minutes, self.summary().splitlines()[-1]), (2, "2 passed, 1 failed"))
 
+    def test_a_parallel_shard_runs_its_parts_beside_each_other_and_counts_each(self):
+        done = self.folder / "done"
+        self.batch(waits=f"timeout 10 sh -c 'until [ -e {done} ]; do sleep 0.01; done'", broken="false", last=f"touch {done}")
+        self.enterContext(mock.patch.multiple(self.runner, install=mock.DEFAULT, build=mock.DEFAULT))
+        shards.in_parallel([shards.Soak(["waits"])], [shards.Soak(["broken"]), shards.Soak(["last"])])(self.runner)
+        self.assertEqual(self.summary().splitlines()[-1], "2 passed, 1 failed")
+
+    def test_a_group_is_installed_once(self):
+        with mock.patch.object(self.runner, "require") as require:
+            for group in ("offline", "test", "offline"):
+                self.runner.install(group)
+        self.assertEqual([call.args[-1] for call in require.call_args_list], ["offline", "test"])
+
     def test_a_case_without_its_counterpart_fails_only_in_ci(self):
         for is_ci in (False, True):
             self.runner.report = Report(skips_fail=is_ci)
@@ -172,6 +185,12 @@ class Selection(unittest.TestCase):
         for shard in shards.SHARDS:
             for prefix in shard.paths:
                 self.assertTrue(any(ROOT.glob(f"{prefix}*")), (shard.name, prefix))
+
+    def test_every_part_belongs_to_a_shard(self):
+        with mock.patch.object(shards.Soak, "prepared", autospec=True) as prepared:
+            for shard in stages.selected_by("parallel"):
+                shard.action(mock.MagicMock())
+        self.assertCountEqual([call.args[0] for call in prepared.call_args_list], [part.action for part in shards.PARTS])
 
     def test_every_user_of_a_system_library_or_program_triggers_the_shard_of_debian_13(self):
         use = re.compile(r'#include <(curl|openssl|systemd)/|"nft"')

@@ -1,7 +1,7 @@
 """Defines the kinds of action that the shards of the second tier consist of."""
 import re
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import AbstractContextManager
+from contextlib import ExitStack
 from dataclasses import dataclass, field
 
 from . import first_tier
@@ -28,18 +28,29 @@ class Soak:
     packages: str = "offline"  # a further group of scripts/install-deps
     environment: Mapping[str, str] = field(default_factory=dict)
 
-    def running(self, runner: Runner) -> AbstractContextManager[None]:
-        """Installs and builds what the tests need. They run in the background of a `with` block."""
+    def prepared(self, runner: Runner) -> Batch:
+        """Installs and builds what the tests need."""
         first_tier.install(runner)
         if programs := runner.named(self.preset, self.tests):
             runner.install(self.packages)
             runner.build(self.preset, *self.targets.split())
         name = re.sub(r"\W", "-", " ".join(["soak", self.tests[0], *self.environment.values()]))
-        return runner.testing(Batch(name, self.preset, programs, environment={"NW_SOAK": "1", **self.environment}))
+        return Batch(name, self.preset, programs, environment={"NW_SOAK": "1", **self.environment})
 
     def __call__(self, runner: Runner) -> None:
-        with self.running(runner):
-            pass
+        runner.test(self.prepared(runner))
+
+
+def in_parallel(background: Sequence[Soak], in_turn: Sequence[Soak]) -> Action:
+    """Runs all of `background` at once, and the others one after the other beside them."""
+    def action(runner: Runner) -> None:
+        waiting, others = ([soak.prepared(runner) for soak in soaks] for soaks in (background, in_turn))
+        with ExitStack() as running:
+            for batch in waiting:
+                running.enter_context(runner.testing(batch))
+            for batch in others:
+                runner.test(batch)
+    return action
 
 
 def images(*tests: str, part: str = "1/1", packages: Sequence[str] = ()) -> Action:

@@ -26,10 +26,21 @@ def start_minutes(shards: Sequence[Stage]) -> list[int]:
     return list(itertools.accumulate((shard.minutes for shard in shards[:-1]), initial=0))
 
 
+def turn_starts(shards: Sequence[Stage]) -> list[int]:
+    """Divides the shards into turns that fit into OVERDUE_MINUTES, and returns the first position of each."""
+    starts, minutes = [0], 0
+    for position, shard in enumerate(shards):
+        minutes += shard.minutes
+        if minutes > OVERDUE_MINUTES:
+            starts.append(position)
+            minutes = shard.minutes
+    return starts
+
+
 def oldest_first(shards: Sequence[Stage], last_run: Mapping[str, float], turn: int) -> list[Stage]:
-    """Among the shards that never ran, each turn starts OVERDUE_MINUTES further on."""
-    offset = turn * OVERDUE_MINUTES % sum(shard.minutes for shard in shards)
-    first = sum(start < offset for start in start_minutes(shards))
+    """Among the shards that never ran, each turn starts where the previous one has ended."""
+    starts = turn_starts(shards)
+    first = starts[turn % len(starts)]
     return sorted([*shards[first:], *shards[:first]], key=lambda shard: last_run.get(shard.name, 0))
 
 

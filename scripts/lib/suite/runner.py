@@ -62,13 +62,17 @@ class Runner:
     def __init__(self, commands: Commands, report: Report, obstacles: Callable[[], Mapping[str, str]]) -> None:
         self.commands, self.report, self.obstacles = commands, report, obstacles
         self._configured: set[str] = set()  # presets
+        self._installed: set[str] = set()  # groups
 
     def require(self, step: str, *words: object) -> None:
         if not self.commands.run(*words):
             raise StageFailed(f"{step} failed")
 
     def install(self, group: str) -> None:
+        if group in self._installed:
+            return
         self.require(f"scripts/install-deps {group}", "scripts/install-deps", group)
+        self._installed.add(group)
         self._configured.clear()  # The installation may have upgraded headers.
 
     def build(self, preset: str, *targets: str) -> None:

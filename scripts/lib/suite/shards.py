@@ -4,7 +4,7 @@ from functools import partial
 from typing import NamedTuple
 
 from . import debian_13, first_tier, fuzzing, sanitizers
-from .actions import Action, Soak, command, doctest_halves, images, in_generic_mode, raft_mutants, rolling_upgrade
+from .actions import Action, Soak, command, doctest_halves, images, in_generic_mode, in_parallel, raft_mutants, rolling_upgrade
 from .commands import ROOT
 
 
@@ -39,6 +39,35 @@ PACKET_TESTS = [
 TIDY = Stage("tidy", command("scripts/tidy"), 1)
 TERRAFORM = Stage("terraform", command("scripts/lib/check_terraform.sh", packages="aws"), 1)
 SYSTEM_PARTS = Stage("system-parts", debian_13.system_parts, 10)
+# These mostly wait or use one core, so shards run several of them at a time. Each is also a stage of its own.
+PARTS = [
+    Stage("soak-fabric-split", Soak(["fabric_state"], environment={"NW_CASES": "Caches.*"}), 11, FABRIC),
+    Stage("soak-appliance", Soak(["e2e_links", "e2e_start"]), 6, ("userspace/controller/host/", "userspace/controller/supervision/")),
+    Stage("soak-dns", Soak(["names_test", "names_lifetime", "hosts_property_test"]), 10, ("userspace/features/dns/", "userspace/policy/dns/")),
+    Stage("soak-fabric-loss", Soak(["fabric_state"], environment={"NW_CASES": "Loss.*", "NW_LOSS_SECONDS": "180"}), 4, FABRIC),
+    Stage("soak-logins", Soak(["fabric_shared_logins", "fabric_restrictions"]), 3, ("userspace/controller/modes/fabric/", "userspace/features/sessions/")),
+    Stage("soak-releases", Soak([f"e2e_released_{name}" for name in ("data", "fabric", "fleet", "configs")]), 3,
+          ("tests/compatibility/", "userspace/store/", "userspace/cluster/", "userspace/controller/")),
+    Stage("soak-distribution", Soak(["e2e_distribution_outage", "e2e_distribution_scale"]), 4,
+          ("userspace/cluster/distribution/", "userspace/controller/modes/distribution/", "userspace/features/fleet_reports/")),
+    Stage("soak-fleet", Soak(["fleet_simulator_test"], "release", "fleet_simulator_test"), 6, ("userspace/cluster/distribution/",)),
+    Stage("soak-cluster", Soak(["e2e_cluster_random_faults", "e2e_cluster_changes"], environment={"NW_ROUNDS": "20"}), 5, RAFT),
+    Stage("soak-host", Soak(["transparency_host_changes", "transparency_host_changes_variants"]), 4,
+          ("userspace/dataplane/routing/", "userspace/controller/host/", "userspace/features/host_conflicts/", "tests/transparency/")),
+    Stage("soak-capture", Soak(["capture_packets", "capture_members", "capture_rules"]), 2,
+          ("bpf/capture", "userspace/features/capture/", "cli/capture/", "tests/capture/")),
+    Stage("soak-suggest", Soak(["suggest_routes"]), 1, ("userspace/features/suggest/", "userspace/telemetry/usage/")),
+]
+
+
+def parallel(name: str, minutes: int, background: Sequence[str], in_turn: Sequence[str]) -> Stage:
+    """Makes one shard of PARTS."""
+    parts = {part.name.removeprefix("soak-"): part for part in PARTS}
+    soaks = {key: part.action for key, part in parts.items() if isinstance(part.action, Soak)}
+    paths = dict.fromkeys(path for key in (*background, *in_turn) for path in parts[key].paths)
+    return Stage(name, in_parallel([soaks[key] for key in background], [soaks[key] for key in in_turn]), minutes, tuple(paths))
+
+
 SHARDS = [
     Stage("variants-local", partial(first_tier.variants, in_qemu=False), 8, (*CODE, "tests/")),
     Stage("variants-qemu", partial(first_tier.variants, in_qemu=True), 6, (*CODE, "tests/qemu/", "tests/lab/")),
@@ -48,8 +77,9 @@ SHARDS = [
     Stage("tsan-proxy", sanitizers.tsan_proxy, 3, ("userspace/proxy/", "userspace/policy/inspection/")),
     Stage("tsan-poller", sanitizers.tsan_poller, 3, ("userspace/dataplane/",)),
     Stage("upgrade", rolling_upgrade, 5, CODE),
-    Stage("soak-releases", Soak([f"e2e_released_{name}" for name in ("data", "fabric", "fleet", "configs")]), 3,
-          ("tests/compatibility/", "userspace/store/", "userspace/cluster/", "userspace/controller/")),
+    parallel("parallel-1", 12, ["fabric-split", "appliance"], ["fabric-loss", "logins", "releases"]),
+    parallel("parallel-2", 7, ["distribution", "cluster"], ["host", "capture", "suggest"]),
+    parallel("parallel-3", 10, ["fleet"], ["dns"]),
     Stage("fuzz", fuzzing.fuzz, 4, PARSERS),
     Stage("soak-kernel", Soak(["qemu_virtio", "qemu_inspection", "qemu_merged"]), 11, ("bpf/", "userspace/dataplane/", "tests/qemu/")),
     Stage("soak-kernel-proxy", Soak(["qemu_proxy"], packages="clients"), 12,
@@ -57,14 +87,10 @@ SHARDS = [
            "userspace/features/service_plane/", "tests/qemu/", "tests/service/", "tests/lab/service")),
     Stage("soak-site", Soak(["qemu_site", "qemu_wg_quick"], packages="tunnels"), 6,
           ("bpf/", "userspace/dataplane/", "userspace/controller/host/", "tests/qemu/")),
-    Stage("soak-host", Soak(["transparency_host_changes", "transparency_host_changes_variants"]), 9,
-          ("userspace/dataplane/routing/", "userspace/controller/host/", "userspace/features/host_conflicts/", "tests/transparency/")),
     Stage("soak-xdp", Soak(["short_path_test", "flows_test"]), 3, ("bpf/", "tests/xdp/", "userspace/dataplane/flows/")),
     Stage("soak-transparency", Soak(["transparency_masquerade", "transparency_masquerade_variants", "transparency_squid"]), 7,
           ("bpf/", "userspace/dataplane/", "userspace/proxy/", "tests/transparency/")),
     Stage("soak-fairness", Soak(["e2e_fairness"], environment={"NW_FLOOD_SECONDS": "20"}), 3, ("bpf/", "userspace/dataplane/")),
-    Stage("soak-capture", Soak(["capture_packets", "capture_members", "capture_rules"]), 2,
-          ("bpf/capture", "userspace/features/capture/", "cli/capture/", "tests/capture/")),
     Stage("soak-cards", Soak(["qemu_cards"], packages="image-test"), 8, ("bpf/", "userspace/dataplane/", "tests/qemu/")),
     Stage("generic", in_generic_mode(*PACKET_TESTS), 6, ("bpf/", "userspace/dataplane/")),
     Stage("mutants-policy", command("tests/properties/run-mutants"), 6, ("userspace/policy/", "tests/properties/")),
@@ -79,12 +105,9 @@ SHARDS = [
     Stage("mutants-leaderless", command("tests/simulator/run-mutants", "leaderless"), 3, ("userspace/cluster/leaderless/", "tests/leaderless/")),
     Stage("soak-raft", Soak(SEEDED, "release", " ".join(SEEDED), environment={"NW_PART": "1/4"}), 10,
           (*RAFT, "userspace/cluster/leaderless/", "tests/simulator/", "tests/powerloss/")),
-    Stage("soak-cluster", Soak(["e2e_cluster_random_faults", "e2e_cluster_changes"], environment={"NW_ROUNDS": "20"}), 5, RAFT),
-    Stage("soak-appliance", Soak(["e2e_links", "e2e_start"]), 10, ("userspace/controller/host/", "userspace/controller/supervision/")),
     # Its limit on CPU time is a promise about the release.
     Stage("soak-bodies", Soak(["e2e_hostile_bodies"], "release", "product"), 5,
           ("userspace/api/", "userspace/base/yaml/", "userspace/policy/node/")),
-    Stage("soak-dns", Soak(["names_test", "names_lifetime", "hosts_property_test"]), 10, ("userspace/features/dns/", "userspace/policy/dns/")),
     Stage("soak-proxy", Soak(["service_http", "service_real_clients", "engine_bounds", "engine_http2"], packages="clients"), 10,
           ("userspace/proxy/", "tests/proxy/", "userspace/features/service_plane/", "tests/service/", "tests/lab/service")),
     Stage("soak-memory", Soak(["service_memory"], "release", "product"), 11,
@@ -96,8 +119,6 @@ SHARDS = [
     Stage("soak-console-forms", Soak(["console_forms", "console_form_edits", "console_clients"]), 6, ("console/", "tests/console/")),
     Stage("soak-clients", Soak(["names_real_clients", "service_data_plane"], packages="clients"), 5,
           ("userspace/features/dns/", "tests/names/", "userspace/features/interception_ca/")),
-    Stage("soak-distribution", Soak(["fleet_simulator_test", "e2e_distribution_outage", "e2e_distribution_scale"]), 5,
-          ("userspace/cluster/distribution/", "userspace/controller/modes/distribution/", "userspace/features/fleet_reports/")),
     Stage("soak-kubernetes", Soak(["sets_kubernetes"], "release", "product", "kubernetes"), 8,
           ("userspace/features/kubernetes/", "userspace/controller/sets/named/", "tests/sets/")),
     Stage("aws", Soak(AWS_TESTS, targets="product", packages="aws"), 10,
@@ -105,11 +126,7 @@ SHARDS = [
     Stage("debian-13", debian_13.in_root("system-parts"), 10, debian_13.PATHS),
     Stage("run", Soak([f"sandbox_{name}" for name in ("advice", "ci", "company_proxy", "exits", "machine", "policies", "real_clients", "uplink")],
                       targets="product", packages="clients"), 5, ("cli/run", "cli/denials/", "cli/relay/", "cli/sandbox/", "tests/sandbox/")),
-    Stage("soak-suggest", Soak(["suggest_routes"]), 3, ("userspace/features/suggest/", "userspace/telemetry/usage/")),
     Stage("soak-gossip", doctest_halves("fabric_simulator_test", "members start*"), 10, FABRIC[:1]),
-    Stage("soak-logins", Soak(["fabric_shared_logins", "fabric_restrictions"]), 5, ("userspace/controller/modes/fabric/", "userspace/features/sessions/")),
-    Stage("soak-fabric-split", Soak(["fabric_state"], environment={"NW_CASES": "Caches.*"}), 11, FABRIC),
-    Stage("soak-fabric-loss", Soak(["fabric_state"], environment={"NW_CASES": "Loss.*", "NW_LOSS_SECONDS": "180"}), 4, FABRIC),
     Stage("images-packages", images("images_debian_packages", "images_packages"), 10, PACKAGING),
     Stage("images-portable", images("images_archive", "images_container"), 4, (*PACKAGING, "userspace/controller/supervision/")),
     Stage("images-appliance", images("images_single"), 10, PACKAGING),

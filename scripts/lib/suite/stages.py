@@ -10,10 +10,10 @@ from .actions import Soak
 from .commands import ROOT, DeadlineReached
 from .report import clock
 from .runner import Runner, StageFailed
-from .shards import ENDURANCE, SHARDS, SYSTEM_PARTS, TERRAFORM, TIDY, Stage
+from .shards import ENDURANCE, PARTS, SHARDS, SYSTEM_PARTS, TERRAFORM, TIDY, Stage
 
 FIRST_TIER = Stage("functional", first_tier.functional, 30)
-STAGES = [FIRST_TIER, Stage("unit", first_tier.unit, 6), Stage("live", first_tier.live, 27), SYSTEM_PARTS, TIDY, TERRAFORM, *SHARDS, *ENDURANCE]
+STAGES = [FIRST_TIER, Stage("unit", first_tier.unit, 6), Stage("live", first_tier.live, 27), SYSTEM_PARTS, TIDY, TERRAFORM, *SHARDS, *PARTS, *ENDURANCE]
 
 
 def selected_by(word: str) -> list[Stage]:
@@ -58,7 +58,7 @@ def in_background(runner: Runner, stage: Stage) -> Iterator[None]:
     """The stage's line in the summary gives the time for which the run waited for it after the `with` block."""
     assert isinstance(stage.action, Soak)
     with contextlib.ExitStack() as running:
-        running.enter_context(stage.action.running(runner))
+        running.enter_context(runner.testing(stage.action.prepared(runner)))
         yield
         run(runner, [Stage(stage.name, lambda _: running.close(), 0)])
 
