@@ -40,7 +40,7 @@ list(TRANSFORM config_parts REPLACE "(.+)" "${CMAKE_SOURCE_DIR}/userspace/\\1.cp
 nw_fuzz(config SOURCES ${config_sources} ${config_parts} LINK nw_policy nw_crypto nw_fabric nw_lookup nw_yaml)
 # The HTTP parser and router, without TLS and the Store.
 set(http_parts base/json_body/json_body api/http/http api/http/request_reader api/http/response_writer api/http/router
-	api/http/placement api/http/ui_page api/http/uri store/identity/credentials)
+	api/http/manual_files api/http/placement api/http/ui_page api/http/uri store/identity/credentials)
 list(TRANSFORM http_parts REPLACE "(.+)" "${CMAKE_SOURCE_DIR}/userspace/\\1.cpp")
 nw_fuzz(http SOURCES ${http_parts} LINK nw_base nw_console boost_json)
 # Tokens and keys without the Store that keeps them.

@@ -26,11 +26,14 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t *bytes, std::size_t cou
 	const auto accepted = policy::accept(document, syntax, {.writer = policy::Writer::record});
 	if (!accepted || accepted->policy != *parsed || (by_hand && by_hand->policy != *parsed))
 		std::abort(); // one reading says the same as another
-	const auto kept = policy::accept(accepted->stored, policy::Syntax::json, {});
+	// A record may have a misleading rule, which a new write may not.
+	const policy::Terms terms{.conversion = by_hand ? policy::Conversion::refuse_misleading
+							: policy::Conversion::none};
+	const auto kept = policy::accept(accepted->stored, policy::Syntax::json, terms);
 	if (!kept || kept->policy != *parsed || kept->stored != accepted->stored)
 		std::abort(); // what is kept means what was sent
 	const auto yaml = policy::to_yaml(accepted->stored);
-	const auto from_yaml = policy::accept(*yaml, policy::Syntax::yaml, {});
+	const auto from_yaml = policy::accept(*yaml, policy::Syntax::yaml, terms);
 	if (from_yaml && from_yaml->stored != accepted->stored)
 		std::abort(); // the same document in another syntax; control characters have no YAML form
 	const auto compiled = policy::compile(*parsed, {{{ipv4(0x0a000000), 8}}}, {1u << 10, 1u << 10});
