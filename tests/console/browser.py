@@ -15,7 +15,8 @@ from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 
 from lab import openapi
-from lab.appliance import ROOT, eventually
+from lab.appliance import ROOT, Appliance, LiveTest, eventually
+from lab.office import office
 
 IS_SOAK = bool(os.environ.get("NW_SOAK"))
 TIMEOUT_S = 180 if IS_SOAK else 60
@@ -184,3 +185,23 @@ class Browser(contextlib.ExitStack):
             if folder := os.environ.get("NW_SCREENSHOTS"):
                 self.driver.save_screenshot(f"{folder}/{name}-{theme}-{width}.png")
         assert not problems, f"{name}: {problems}"
+
+
+class ConsoleTest(LiveTest):
+    """Tests that share an office and a browser. A script error fails the test that caused it."""
+    name: str  # of the appliance
+    user: str | None = "operator"  # None leaves the browser logged out.
+
+    @classmethod
+    def make(cls) -> contextlib.AbstractContextManager[Appliance]:
+        return office(cls.name)
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        super().setUpClass()
+        cls.browser = cls.enterClassContext(Browser(cls.appliance))
+        if cls.user:
+            cls.browser.log_in(cls.user)
+
+    def setUp(self) -> None:
+        self.addCleanup(lambda: self.assertEqual(self.browser.errors(), []))

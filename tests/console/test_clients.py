@@ -2,30 +2,22 @@
 import io
 import tarfile
 
-from browser import Browser, Keys
-from lab.appliance import LiveTest, main
+from browser import ConsoleTest, Keys
+from lab.appliance import main
 from lab.dns_proxy import exchange, query, reaches
 from lab.hosts import CLIENT, FAR
-from lab.office import Visit, office, passes
+from lab.office import Visit, passes
 
 MARKUP = "<u>x</u>"
 
 
-class Clients(LiveTest):
-    @classmethod
-    def make(cls):
-        return office("console-clients")
-
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        cls.browser = cls.enterClassContext(Browser(cls.appliance))
-        cls.browser.log_in(MARKUP)
+class Clients(ConsoleTest):
+    name = "console-clients"
+    user = MARKUP
 
     def inspect(self, name):
         self.browser.inspect(name)
         self.assertIsNone(self.browser.find("u"))
-        self.assertEqual(self.browser.errors(), [])
 
     def test_a_client_gets_a_label_and_leads_to_its_records(self):
         browser = self.browser

@@ -3,10 +3,9 @@ import re
 from html.parser import HTMLParser
 from urllib.parse import unquote, urldefrag
 
-from browser import Browser
-from lab.appliance import ROOT, LiveTest, main
+from browser import ConsoleTest
+from lab.appliance import ROOT, main
 from lab.machine import BUILD
-from lab.office import office
 
 SITE = BUILD / "share/neuwerk/manual"
 # What a reader types, and a page that must be among the first results.
@@ -27,18 +26,9 @@ class Page(HTMLParser):
         self.links.update(value for name, value in attrs if name in ("href", "src") and ":" not in value)
 
 
-class Manual(LiveTest):
-    @classmethod
-    def make(cls):
-        return office("manual")
-
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        cls.browser = cls.enterClassContext(Browser(cls.appliance))
-
-    def setUp(self):
-        self.addCleanup(lambda: self.assertEqual(self.browser.errors(), []))
+class Manual(ConsoleTest):
+    name = "manual"
+    user = None
 
     def search(self, words):
         self.browser.fill(search=words)

@@ -1,8 +1,8 @@
 """One administrator reviews a draft after another has applied a change. Real packets check the result."""
-from browser import EDITOR, TIMEOUT_S, Browser, Keys
-from lab.appliance import LiveTest, eventually, main
+from browser import EDITOR, TIMEOUT_S, ConsoleTest, Keys
+from lab.appliance import eventually, main
 from lab.hosts import CLIENT
-from lab.office import POLICY, Visit, office, passes
+from lab.office import POLICY, Visit, passes
 
 BASE = POLICY.read_text().partition("\ntests:")[0]
 SOURCE_CODE = "      - id: source-code\n"
@@ -11,20 +11,11 @@ CLONE = Visit(CLIENT, "git.example.com", 443)
 MARKUP = "<u>x</u>"
 
 
-class Merge(LiveTest):
-    @classmethod
-    def make(cls):
-        return office("merge")
-
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        cls.browser = cls.enterClassContext(Browser(cls.appliance))
-        cls.browser.log_in()
+class Merge(ConsoleTest):
+    name = "merge"
 
     def review(self, mine, theirs, base=BASE):
         browser = self.browser
-        self.addCleanup(lambda: self.assertEqual(browser.errors(), []))
         self.appliance.apply(base)
         eventually(lambda: passes(self.appliance, CLONE, 1), "the base allows the clone", TIMEOUT_S)
         browser.go("/policy", f"Revision {self.appliance.ctl('policy', 'status')['revision']}")

@@ -6,11 +6,11 @@ import ssl
 import urllib.error
 import urllib.request
 
-from browser import EDITOR, TIMEOUT_S, Browser, Keys
+from browser import EDITOR, TIMEOUT_S, ConsoleTest, Keys
 from lab import openapi
-from lab.appliance import LiveTest, eventually, main, measured
+from lab.appliance import eventually, main, measured
 from lab.hosts import CLIENT, FAR
-from lab.office import POLICY, Visit, office, passes
+from lab.office import POLICY, Visit, passes
 
 PAGES = {"/": "registry.example.com", "/activity": "web-servers/no-mail", "/activity/flows": "ci-runners/source-code",
          "/activity/dns": "git.example.com", "/policy": "old-mirror", "/policy/editor": "1 warning",
@@ -24,23 +24,15 @@ OLD_MIRROR_LINE = 15
 FIRST_PAGE_MAX_KIB, CONSOLE_MAX_KIB = 100, 300
 
 
-class Console(LiveTest):
-    @classmethod
-    def make(cls):
-        return office("console")
-
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        cls.browser = cls.enterClassContext(Browser(cls.appliance))
-        cls.browser.log_in()
+class Console(ConsoleTest):
+    name = "console"
 
     def setUp(self):
+        super().setUp()
         self.appliance.ctl_run("policy", "confirm")
         self.appliance.apply(POLICY.read_text())
         self.browser.go("/nowhere", "Page not found")
         self.browser.see_no("awaits confirmation")
-        self.addCleanup(lambda: self.assertEqual(self.browser.errors(), []))
 
     def source(self):
         return self.browser.evaluate("fetch('/api/v1/policy?format=source').then((response) => response.text())")
