@@ -249,6 +249,28 @@ class LargeTransfers(EngineTest):
             self.assertEqual(done.stdout, str(TRANSFER_BYTES), done.stderr)
             self.assert_bounded(before_kb)
 
+    def test_a_wide_http2_window_does_not_fill_the_proxy_while_tcp_holds_the_download_back(self):
+        """The small segments and buffer leave a part of most writes unsent."""
+        size = 24 << 20
+        with (self.folder / "large").open("wb") as file:
+            file.truncate(size)
+        narrow = self.hold.enter_context(socket.socket())
+        narrow.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+        narrow.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1000)
+        narrow.settimeout(TIMEOUT_S)
+        narrow.connect(("127.0.0.1", self.nginx("location /large {}")))
+        client = Http2Client(self.secure(narrow, context=self.client_context(None, "h2")))
+        client.get("/")
+        before_kb, stream = self.host.memory_kb(), client.open("/large")
+        for each in (None, stream):
+            client.h2.increment_flow_control_window(size, each)
+        client.flush()
+        total = 0
+        while total < size:
+            total += len(part := client.socket.recv(1 << 20))
+            self.assertTrue(part)
+        self.assertLess(self.host.memory_kb("VmHWM") - before_kb, 1 << 10)
+
     def test_an_upload_to_a_slow_reader(self):
         def count(connection: socket.socket) -> None:
             read_until(connection, b"\r\n\r\n")

@@ -101,10 +101,11 @@ bool Session::step()
 		has_moved |= shake_hands_with_client();
 		break;
 	case Phase::bridging:
+		// What the bridge holds refills the queues first, so that pump() reads only if none of it waits.
+		advance_bridge();
 		has_moved |= pump(client_side);
 		has_moved |= pump(server_side);
-		if (phase_ == Phase::bridging && !awaits_probe_)
-			bridge_->advance();
+		advance_bridge();
 		break;
 	case Phase::closing:
 		has_moved |= step_closing();
@@ -130,6 +131,12 @@ bool Session::poll_connect()
 	else if (*is_connected)
 		connect_deadline_.reset();
 	return !connect_deadline_;
+}
+
+void Session::advance_bridge()
+{
+	if (phase_ == Phase::bridging && !awaits_probe_)
+		bridge_->advance();
 }
 
 bool Session::pump(Side from)

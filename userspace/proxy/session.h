@@ -64,6 +64,7 @@ private:
 	void enter(Phase phase, std::optional<Duration> timeout = std::nullopt);
 	bool step();
 	bool poll_connect();
+	void advance_bridge();
 	bool pump(Side from);
 	bool step_closing();
 	[[nodiscard]] bool awaits_server_close();
