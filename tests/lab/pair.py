@@ -136,11 +136,15 @@ class Pair(contextlib.ExitStack):
             eventually(lambda: len(node.virtual_addresses()) == sum(map(len, VIRTUAL.values())), f"node {node.number} is active", TIMEOUT_S)
 
     def await_healthy(self) -> None:
-        """Node 1 is active, and node 2 can take over."""
+        """Node 1 is active, node 2 can take over, and both say so."""
+        def is_healthy(node: Gateway) -> bool:
+            status, active = node.pair_status(), "self" if node is self.first else "peer"
+            return bool(status.get("in_sync") and status["peer"]["ready"]
+                        and [side for side in ("self", "peer") if status[side]["role"] == "active"] == [active])
         self.await_active(self.first)
         for node in self.nodes:
             try:
-                eventually(lambda node=node: (status := node.pair_status()).get("in_sync") and status["peer"]["ready"], "in sync", TIMEOUT_S)
+                eventually(lambda node=node: is_healthy(node), "in sync, with node 1 as the only active node", TIMEOUT_S)
             except AssertionError as failure:
                 for each in self.nodes:
                     failure.add_note(f"node {each.number}: {each.pair_status()}\n{each.http('/ready')}\n{each.log()[-3000:]}")
