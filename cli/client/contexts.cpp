@@ -3,7 +3,6 @@
 
 #include "base/text.h"
 #include "client/client.h"
-#include "base/yaml/parser.h"
 #include "base/yaml/quoting.h"
 #include "base/yaml/tree.h"
 
@@ -35,7 +34,7 @@ std::string name_of(const yaml::Value &key)
 
 std::string scalar_of(const std::string &value)
 {
-	return yaml::is_plain_word(value) && !yaml::is_null(value) ? value : yaml::double_quoted(value);
+	return yaml::is_plain_word(value) ? value : yaml::double_quoted(value);
 }
 
 Result<Target> read_target(const std::string &path, const std::string &name, const yaml::Value &node)

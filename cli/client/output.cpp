@@ -1,6 +1,9 @@
 // Formats responses as tables, JSON and YAML.
 #include "client/output.h"
 
+#include "base/printable.h"
+#include "base/yaml/quoting.h"
+
 #include <algorithm>
 
 namespace neuwerk::cli {
@@ -34,25 +37,28 @@ void write_json(std::string &out, const Json &value, std::size_t depth)
 	out += '\n' + std::string(2 * depth, ' ') + (value.is_object() ? '}' : ']');
 }
 
-// A key that YAML reads as itself and as a string; everything else is quoted.
+// A word that starts with a letter is no number.
 std::string yaml_key(const std::string &key)
 {
-	const bool is_word = !key.empty() && std::ranges::all_of(key, [](unsigned char c) {
-		return std::isalnum(c) || c == '_' || c == '-' || c == '.';
-	}) && std::isalpha(static_cast<unsigned char>(key[0]));
-	const bool is_constant = key == "true" || key == "false" || key == "null" || key == "yes" ||
-				 key == "no" || key == "on" || key == "off" || key == "y" || key == "n";
-	return is_word && !is_constant ? key : Json(key).compact();
+	const bool is_word = yaml::is_plain_word(key) && std::isalpha(static_cast<unsigned char>(key[0]));
+	return is_word ? key : yaml::double_quoted(key);
 }
 
-// Scalars are written as JSON, which is valid YAML. Only the structure uses block style. The first line
-// continues at the end of `out`.
+// JSON leaves characters unescaped that YAML forbids or folds.
+std::string yaml_scalar(const Json &value)
+{
+	const std::string json = value.compact();
+	const bool is_number = json[0] == '-' || std::isdigit(static_cast<unsigned char>(json[0]));
+	return is_number ? yaml::number(json) : printable(json);
+}
+
+// Only the structure uses block style. The first line continues at the end of `out`.
 void write_yaml(std::string &out, const Json &value, std::size_t depth)
 {
 	const std::string indent(2 * depth, ' ');
 	const auto write_child = [&](const Json &child, const char *before_structure) {
 		if (is_plain(child)) {
-			out += ' ' + child.compact() + '\n';
+			out += ' ' + yaml_scalar(child) + '\n';
 			return;
 		}
 		out += before_structure;
@@ -61,7 +67,7 @@ void write_yaml(std::string &out, const Json &value, std::size_t depth)
 	const std::string below = '\n' + std::string(2 * (depth + 1), ' ');
 	std::string lead;
 	for (const auto &[key, child] : value.members()) {
-		out += lead + yaml_key(key) + ':';
+		out += lead + yaml::with_colon(yaml_key(key), indent.size());
 		write_child(child, below.c_str());
 		lead = indent;
 	}
@@ -71,7 +77,7 @@ void write_yaml(std::string &out, const Json &value, std::size_t depth)
 		lead = indent;
 	}
 	if (is_plain(value))
-		out += value.compact() + '\n';
+		out += yaml_scalar(value) + '\n';
 }
 
 // A cell without its colour.

@@ -132,6 +132,8 @@ private:
 			*anchored = typed();
 		if (!tree_.expects_key())
 			return tree_.add(typed(), line_of(event.mark)) || refuse(event.mark, tree_.problem());
+		if (event.is_plain && event.value == "<<")
+			tree_.merge_next_key();
 		tree_.key(event.is_plain && yaml::is_null(event.value) ? "null" : event.value,
 			  line_of(event.mark));
 		return true;
@@ -190,7 +192,7 @@ private:
 	}
 
 	yaml::Parser parser_;
-	TreeBuilder tree_{true};
+	TreeBuilder tree_;
 	bool has_lines_;
 	std::vector<Open> open_;
 	std::map<std::string, Anchored, std::less<>> anchors_;
@@ -207,10 +209,11 @@ std::string yaml_text(std::string_view value)
 // Writes the node and a line break. The caller has indented its first line.
 void append_yaml(const Node &node, std::size_t indent, std::string &out)
 {
-	constexpr std::size_t implicit_key_limit_bytes = 1024; // of YAML; a longer key needs "? "
 	if (node.items().empty()) {
 		if (node.kind() == Node::Kind::text)
 			out += yaml_text(node.text());
+		else if (node.kind() == Node::Kind::real)
+			out += yaml::number(write_json(node, Layout::compact));
 		else
 			out += node.kind() == Node::Kind::null ? "~" : write_json(node, Layout::compact);
 		out += '\n';
@@ -220,13 +223,7 @@ void append_yaml(const Node &node, std::size_t indent, std::string &out)
 	for (std::size_t i = 0; i < node.items().size(); i++) {
 		const Node &item = node.items()[i];
 		out.append(i == 0 ? 0 : indent, ' ');
-		if (!is_object)
-			out += '-';
-		else if (const std::string key = yaml_text(node.keys()[i].text());
-			 key.size() < implicit_key_limit_bytes)
-			out.append(key).append(":");
-		else
-			out.append("? ").append(key).append("\n").append(indent, ' ').append(":");
+		out += is_object ? yaml::with_colon(yaml_text(node.keys()[i].text()), indent) : "-";
 		if (item.items().empty() || (!is_object && item.kind() == Node::Kind::object))
 			out += ' ';
 		else

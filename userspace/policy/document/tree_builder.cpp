@@ -12,7 +12,6 @@ namespace neuwerk::policy {
 
 namespace {
 
-constexpr std::string_view merge_key = "<<";
 constexpr std::size_t compared_key_limit_count = 16; // Comparing all pairs is faster than sorting up to here.
 
 bool are_keys_distinct(std::span<const Node> members)
@@ -66,7 +65,7 @@ bool TreeBuilder::close()
 	const Open closed = open_.back();
 	open_.pop_back();
 	const bool is_object = closed.kind == Node::Kind::object;
-	if (is_object && !finish_members(closed.first))
+	if (is_object && !finish_members(closed))
 		return false;
 	const auto children = std::span(pending_).subspan(closed.first);
 	Node node = is_object ? Node::of_members(children) : Node::of_items(children);
@@ -80,21 +79,19 @@ bool TreeBuilder::close()
 }
 
 // A key that is written beside << wins over a merged one, and an earlier merged object over a later one.
-bool TreeBuilder::finish_members(std::size_t first)
+bool TreeBuilder::finish_members(const Open &object)
 {
+	const std::size_t first = object.first;
 	std::size_t written_end = pending_.size();
-	for (std::size_t at = first; merges_ && at < written_end; at += 2) {
-		if (pending_[at].text() != merge_key)
-			continue;
-		const Node merged = pending_[at + 1];
-		const auto entry = pending_.begin() + static_cast<std::ptrdiff_t>(at);
+	if (object.merge_key) {
+		const auto entry = pending_.begin() + static_cast<std::ptrdiff_t>(*object.merge_key);
+		const Node merged = entry[1];
 		pending_.erase(entry, entry + 2);
 		written_end -= 2;
 		for (const Node &source :
 		     merged.kind() == Node::Kind::array ? merged.items() : std::span(&merged, 1))
 			if (!append_merged(source))
 				return false;
-		break;
 	}
 	const std::span<Node> members = std::span(pending_).subspan(first);
 	const std::vector<std::uint32_t> repeated = repeated_keys(members);
@@ -138,6 +135,12 @@ void TreeBuilder::key(std::string_view name, std::uint32_t line)
 		recent = Node::of_text(name);
 	pending_.push_back(recent);
 	pending_.back().set_line(line);
+}
+
+void TreeBuilder::merge_next_key()
+{
+	if (!open_.back().merge_key)
+		open_.back().merge_key = pending_.size();
 }
 
 bool TreeBuilder::add(Node node, std::uint32_t line)

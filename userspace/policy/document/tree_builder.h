@@ -6,6 +6,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,13 +16,11 @@ namespace neuwerk::policy {
 // A function that returns false has set problem(). The builder must not be used after that.
 class TreeBuilder {
 public:
-	// With `merges`, the key << brings in the members of another object, or of a list of objects, as in
-	// YAML.
-	explicit TreeBuilder(bool merges = false) : merges_(merges) {}
-
 	[[nodiscard]] bool open(Node::Kind kind, std::uint32_t line); // an array or an object
 	[[nodiscard]] bool close();
 	void key(std::string_view name, std::uint32_t line);
+	// Makes the next key YAML's <<, which brings in the members of an object or of a list of objects.
+	void merge_next_key();
 	// Counts the node and everything in it towards the limits, so an alias counts as if it were expanded.
 	[[nodiscard]] bool add(Node node, std::uint32_t line);
 
@@ -40,16 +39,16 @@ private:
 	struct Open {
 		Node::Kind kind;
 		std::uint32_t line;
-		std::size_t first; // the index of its first child in `pending_`
+		std::size_t first;                         // the index of its first child in `pending_`
+		std::optional<std::size_t> merge_key = {}; // its position in pending_
 	};
 
-	[[nodiscard]] bool finish_members(std::size_t first);
+	[[nodiscard]] bool finish_members(const Open &object);
 	[[nodiscard]] bool append_merged(const Node &source);
 	[[nodiscard]] bool charge(const Node &node);
 	[[nodiscard]] bool refuse(std::string what);
 	void put(Node node, std::uint32_t line);
 
-	bool merges_;
 	std::vector<Open> open_;    // from the outermost inwards
 	std::vector<Node> pending_; // the children of all open nodes; keys and values alternate in an object
 	std::array<Node, 64> recent_keys_; // by hash; equal keys share their text
