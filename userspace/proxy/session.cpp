@@ -101,7 +101,8 @@ bool Session::step()
 		has_moved |= shake_hands_with_client();
 		break;
 	case Phase::bridging:
-		// What the bridge holds refills the queues first, so that pump() reads only if none of it waits.
+		// What the bridge holds refills the queues first, so that pump() reads only if none of it
+		// waits.
 		advance_bridge();
 		has_moved |= pump(client_side);
 		has_moved |= pump(server_side);

@@ -36,10 +36,14 @@ bool merges_by_keys(Kind kind)
 	return kind == Kind::document || kind == Kind::set || kind == Kind::group || kind == Kind::sources;
 }
 
+bool has_priority(const Node &item)
+{
+	return !is_absent(value_at(item, "priority"));
+}
+
 // A priority that is missing is the position, so a new item can change the order of the others.
 Node list_in_this_order(std::vector<Node> items, Kind kind)
 {
-	const auto has_priority = [](const Node &item) { return !is_absent(value_at(item, "priority")); };
 	if (std::ranges::any_of(items, has_priority) &&
 	    !std::ranges::equal(items, in_evaluation_order(items, kind), {}, content_of, content_of))
 		for (Node &item : items)
@@ -174,9 +178,7 @@ private:
 		const auto is_equal = [](const Node &a, const Node &b) {
 			return fingerprint(a) == fingerprint(b);
 		};
-		return std::ranges::any_of(
-			       items_of(list),
-			       [](const Node &item) { return !is_absent(value_at(item, "priority")); }) &&
+		return std::ranges::any_of(items_of(list), has_priority) &&
 		       std::ranges::equal(in_evaluation_order(items_of(list), kind), ordered, is_equal);
 	}
 

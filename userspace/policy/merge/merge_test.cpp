@@ -188,6 +188,9 @@ TEST_CASE("references follow a rename of the other side")
 	check_conflict({with_set("old", {}), with_set("old", {to("old")}), policy_of({})},
 		       "One side deletes set 'old', and the other uses it.", with_set("old", {to("old")}),
 		       policy_of({to("old (deleted)")}));
+	const std::string another = replaced(with_set("new", {}), "192.0.2.7", "192.0.2.8");
+	CHECK(conflicts_of({with_set("old", {}), another, with_set("old", {to("old")})}) ==
+	      Texts{"One side deletes set 'old', and the other uses it."});
 
 	const auto users = [](std::string_view group, std::string_view rule) {
 		return text("inject: [{id: i, groups: [", group, "]}]\ntests: [{rule: ", group, '/', rule,

@@ -2,7 +2,6 @@
 #include "policy/merge/pairing.h"
 
 #include <algorithm>
-#include <numeric>
 #include <unordered_map>
 
 namespace neuwerk::policy::merging {

@@ -13,7 +13,7 @@ import { useCurrentRevision } from "../policy/status";
 const Conflicts = ({ conflicts }: Pick<LeaderlessStatus, "conflicts">) => (
 	<Card
 		title="Conflicts"
-		note="A concurrent write replaced these revisions, and they could not be merged."
+		note="A concurrent write replaced these revisions. Those that merge by themselves leave this list."
 		actions={isAdmin() && <ActionButton action={() => write("POST", "cluster/acknowledge")}>Acknowledge</ActionButton>}
 	>
 		<Table

@@ -34,14 +34,14 @@ Result<PolicyText> with_branch(const PolicyText &current, const Divergence::Bran
 	PolicyText result{std::move(accepted.stored), ""};
 	if (branch.base.yaml.empty() || branch.tip.yaml.empty() || current.yaml.empty())
 		return result;
+	const policy::Node wanted = NW_TRY(policy::read_json(result.document));
 	auto lines = policy::merge_lines(
 		{branch.base.yaml, branch.tip.yaml, current.yaml}, [&](const std::string &yaml) {
 			const auto read =
 				context.with_defaults(yaml).and_then([&](const std::string &complete) {
 					return policy::accept(complete, policy::syntax_of(complete), terms);
 				});
-			return read &&
-			       policy::has_value(read->stored, policy::read_json(result.document).value());
+			return read && policy::has_value(read->stored, wanted);
 		});
 	result.yaml = lines.is_accepted ? std::move(lines.text) : "";
 	return result;
