@@ -1,4 +1,5 @@
 // neuwerkctl policy: read, compare and test what stands and what might.
+#include "author_names.h"
 #include "nouns.h"
 #include "client/policy_difference.h"
 #include "policy_document.h"
@@ -181,14 +182,18 @@ std::vector<Handler> policy_review_handlers()
 		{.words = "policy history",
 		 .run =
 			 [](Session &session) {
-				 return session.show(policy_path + "/history",
-						     as_list(session.style,
+				 const auto render = as_list(session.style,
 							     {{"REVISION", "revision"},
 							      {"TIME", "time"},
 							      {"AUTHOR", "author"},
 							      {"SOURCE", "source"},
 							      {"MESSAGE", "message"}},
-							     "no policy was ever applied"));
+							     "no policy was ever applied");
+				 return session.show(policy_path + "/history", [&](const Json &history) {
+					 return render(session.is_table()
+							       ? with_author_names(session, history)
+							       : history);
+				 });
 			 }},
 		{.words = "policy status",
 		 .run =

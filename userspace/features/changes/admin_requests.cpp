@@ -77,7 +77,7 @@ identity::Subject subject_of_login(const api::Response &response, const api::Aut
 
 void watch_admin_requests(api::Routes &routes, api::ServerOptions &options,
 			  const api::Authenticate &authenticate,
-			  const std::function<void(const AdminRequest &)> &report)
+			  const std::function<void(const AdminRequest &, const ChangedObject &)> &report)
 {
 	for (api::Route &route : routes) {
 		const bool is_open = route.access == api::Access::open;
@@ -87,21 +87,29 @@ void watch_admin_requests(api::Routes &routes, api::ServerOptions &options,
 		    (is_open || route.method == api::Method::get || api::ignores_method(route.access)))
 			continue;
 		route.handle = [report, is_login, summary = route.documentation.summary, authenticate,
+				read = reader_for(route, routes),
 				handle = std::move(route.handle)](const api::Call &call) {
+			ChangedObject object{.before = read ? read(call) : boost::json::value()};
 			api::Response response = handle(call);
 			if (is_from_banner(call.request))
 				return response;
+			if (!is_login && response.status < 400)
+				object.after = small_object(response.body);
+			if (object.before.is_object())
+				object.replaced_secrets = secret_fields_in(call.request.body);
 			report(describe_request(is_login, summary, call.request,
 						is_login ? subject_of_login(response, authenticate)
 							 : call.subject,
-						response));
+						response),
+			       object);
 			return response;
 		};
 	}
 	options.on_auth = [report, next = std::move(options.on_auth)](const api::AuthOutcome &outcome) {
 		if (outcome.refused_change)
 			report(describe_request(false, "Write without the role admin",
-						*outcome.refused_change, *outcome.subject, {.status = 403}));
+						*outcome.refused_change, *outcome.subject, {.status = 403}),
+			       {});
 		if (next)
 			next(outcome);
 	};

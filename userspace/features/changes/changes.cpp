@@ -10,6 +10,8 @@
 #include "features/changes/descriptions.h"
 #include "features/history/views.h"
 #include "features/users/users.h"
+#include "store/identity/account_records.h"
+#include "store/records/records.h"
 
 namespace neuwerk::daemon {
 
@@ -26,10 +28,11 @@ constexpr std::string_view changes_schema = NW_ENVELOPE_SCHEMA R"("next": {"type
 "optional": ["next"]})";
 // clang-format on
 
-std::string short_text(std::string_view value)
+constexpr std::size_t description_limit_bytes = 1024;
+
+std::string short_text(std::string_view value, std::size_t limit_bytes = history::text_limit_bytes)
 {
-	return printable(
-		printable(value.substr(0, history::text_limit_bytes)).substr(0, history::text_limit_bytes));
+	return printable(printable(value.substr(0, limit_bytes)).substr(0, limit_bytes));
 }
 
 } // namespace
@@ -61,7 +64,19 @@ void Changes::report(const Result<> &stored)
 		log::warning("changes appear only in this log: " + stored.error().what);
 }
 
-void Changes::record(const AdminRequest &ended)
+// Names a user, a service account or one of its tokens. Returns any other id as it is.
+std::string Changes::name_of(const std::string &id) const
+{
+	const auto record = cluster_.store().get(text(records::key::tokens, id));
+	if (!record || !*record)
+		return users_.name_of(id);
+	const auto token = identity::token_of(**record);
+	return token ? text(token->meta.name.value_or(id), " of the service account ",
+			    users_.name_of(token->meta.service_account_id))
+		     : id;
+}
+
+void Changes::record(const AdminRequest &ended, const ChangedObject &object)
 {
 	using Kind = ChangeTable::Kind;
 	context_.events.publish([&] { return ended; });
@@ -79,7 +94,9 @@ void Changes::record(const AdminRequest &ended)
 	if (kind == Kind::change)
 		log::info(text("change by ", author, author == sub ? "" : text(" (", sub, ')'), " from ",
 			       ended.peer, ": ", request, detail.empty() ? "" : ": ", detail));
-	const std::string description = short_text(describe_change(ended));
+	const std::string sentence = describe_change(ended, object, std::bind_front(&Changes::name_of, this));
+	const std::string description = short_text(sentence, description_limit_bytes) +
+					(sentence.size() > description_limit_bytes ? "…" : "");
 	const std::string_view action =
 		ended.is_login ? "Log in" : ended.summary.substr(0, ended.summary.find(';'));
 	report(table_->add(kind, context_.now_ms(),

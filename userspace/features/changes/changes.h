@@ -20,9 +20,10 @@ public:
 	~Changes() override;
 	void stop() override;
 	void add_routes(api::Routes &routes, api::Services &services) override;
-	void record(const AdminRequest &ended); // from every thread
+	void record(const AdminRequest &ended, const ChangedObject &object); // from every thread
 
 private:
+	[[nodiscard]] std::string name_of(const std::string &id) const;
 	void report(const Result<> &stored);
 	[[nodiscard]] api::Response list(api::Services &services, const api::Call &call);
 
