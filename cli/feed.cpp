@@ -49,14 +49,18 @@ Result<Json::Array> secret_lines(const Session &session, const std::string &opti
 	return lines;
 }
 
+// Returns the settings that the options give.
 Result<Json> definition_of(const Session &session)
 {
 	const Words &words = session.words;
-	const std::vector<std::string> selection = words.all("--select");
-	Json body = Json::object({{"select", Json::Array(selection.begin(), selection.end())},
-				  {"keep_reserved", words.has("--keep-reserved")},
-				  {"include_subdomains", words.has("--include-subdomains")},
-				  {"use_url_hosts", words.has("--use-url-hosts")}});
+	Json body = Json::object();
+	if (const std::vector<std::string> selection = words.all("--select"); !selection.empty())
+		body.set("select", Json::Array(selection.begin(), selection.end()));
+	for (const auto &[option, key] : {std::pair("--keep-reserved", "keep_reserved"),
+					  {"--include-subdomains", "include_subdomains"},
+					  {"--use-url-hosts", "use_url_hosts"}})
+		if (words.has(option))
+			body.set(key, true);
 	for (const auto &[option, key] :
 	     {std::pair("--url", "url"), {"--list-format", "format"}, {"--threat", "threat_severity"}})
 		if (words.has(option))
@@ -160,6 +164,34 @@ Result<> add_feed(Session &session)
 	});
 }
 
+Result<> check_feed_edit(const Words &words)
+{
+	for (const std::string &setting : words.all("--without"))
+		if (words.has(setting == "headers" ? "--header-file" : "--" + setting))
+			return fail(ErrorKind::invalid_argument,
+				    text("--without ", setting, ": another option sets it"));
+	if (int{words.has("--url")} + int{words.has("--url-file")} + int{words.has("--file")} > 1)
+		return fail(ErrorKind::invalid_argument, "give at most one of --url, --url-file and --file");
+	return {};
+}
+
+Result<> edit_feed(Session &session)
+{
+	Json changes = NW_TRY(definition_of(session));
+	for (const std::string &setting : session.words.all("--without")) {
+		std::string key = setting == "list-format" ? "format" : setting;
+		std::ranges::replace(key, '-', '_');
+		changes.set(key, key == "format"                       ? Json("auto")
+				 : key == "headers" || key == "select" ? Json(Json::Array())
+								       : Json(false));
+	}
+	if (changes.members().empty())
+		return fail(ErrorKind::invalid_argument, "give an option for each setting to change");
+	if (session.words.has("--file"))
+		changes.set("url", "");
+	return report_outcome(session, session.client().send_json("PATCH", feed_path_of(session), changes));
+}
+
 Result<> check_feed_source(const Words &words)
 {
 	if (int{words.has("--url")} + int{words.has("--url-file")} + int{words.has("--file")} +
@@ -216,6 +248,7 @@ std::vector<Handler> feed_handlers()
 							    "no lists"));
 	};
 	return {{.words = "feed add", .run = add_feed, .check = check_feed_source},
+		{.words = "feed edit", .run = edit_feed, .check = check_feed_edit},
 		{.words = "feed list", .run = list},
 		{.words = "feed catalogue", .run = catalogue},
 		{.words = "feed show", .run = show_feed},

@@ -32,6 +32,18 @@ TEST_CASE("feed preview fails for a list that is not in the given format")
 	CHECK(ctl.out.empty());
 }
 
+TEST_CASE("feed edit sends only the settings that its options name")
+{
+	TestWorld ctl;
+	ctl.answer(200, R"({"name": "ads", "state": "current"})");
+	REQUIRE(ctl({"feed", "edit", "ads", "--include-subdomains", "--without", "select"}) == 0);
+	CHECK(line_of(ctl.requests.back()) ==
+	      R"(PATCH /api/v1/feeds/ads {"include_subdomains":true,"select":[]})");
+	CHECK(ctl({"feed", "edit", "ads"}) == 3);
+	CHECK(ctl({"feed", "edit", "ads", "--keep-reserved", "--without", "keep-reserved"}) == 2);
+	CHECK(ctl.requests.size() == 1);
+}
+
 TEST_CASE("feed add takes its settings from the catalogue, unless an option gives them")
 {
 	const std::string catalogue =

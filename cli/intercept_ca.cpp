@@ -2,6 +2,7 @@
 #include "nouns.h"
 
 #include "base/text.h"
+#include "checked_write.h"
 
 namespace neuwerk::cli {
 
@@ -31,13 +32,14 @@ Session::Render render_slots(const Session &session, bool lists_warnings)
 	};
 }
 
-Result<> refuse_replacing(const Session &session)
+// Returns the entity tag that keeps the write from replacing a CA that is created meanwhile.
+Result<std::string> refuse_replacing(const Session &session)
 {
 	if (session.words.has("--next") || session.words.has("--replace"))
-		return {};
+		return "";
 	const auto answer = NW_TRY(session.client().get(ca_route));
 	if (!answer.json["configured"].truth())
-		return {};
+		return answer.response.header("etag");
 	return fail(ErrorKind::conflict, "there is a CA that clients may trust: use --next to rotate it, or "
 					 "--replace to replace it at once");
 }
@@ -90,23 +92,30 @@ Result<> import_ca(const Session &session)
 	if (!certificates.contains("CERTIFICATE-----"))
 		return fail(ErrorKind::invalid_argument,
 			    path + " has no certificate: the key goes after --key");
-	NW_TRY(refuse_replacing(session));
+	const auto etag = NW_TRY(refuse_replacing(session));
 	// The response has the warnings as headers.
-	return session.send("PUT", slot_route(session),
-			    Json::object({{"ca_cert_pem", certificates}, {"ca_key_pem", *key}}),
-			    render_slots(session, false));
+	return send_if_unchanged(session, etag, "PUT", slot_route(session),
+				 Json::object({{"ca_cert_pem", certificates}, {"ca_key_pem", *key}}),
+				 render_slots(session, false));
 }
 
 Result<> generate_ca(const Session &session)
 {
-	NW_TRY(refuse_replacing(session));
-	return session.send("POST", slot_route(session) + "/generate", Json(), render_slots(session, true));
+	const auto etag = NW_TRY(refuse_replacing(session));
+	return send_if_unchanged(session, etag, "POST", slot_route(session) + "/generate", Json(),
+				 render_slots(session, true));
 }
 
 Result<> export_ca(const Session &session)
 {
-	return session.client().get(text(ca_route, "/bundle")).transform([&](const Answer &answer) {
+	const std::string only = session.words.get("--only");
+	const std::string path = text(ca_route, "/bundle", only.empty() ? "" : "/", only);
+	return session.client().get(path).transform([&](const Answer &answer) {
 		const std::string &pem = answer.response.body;
+		if (constexpr std::string_view mark = "-----BEGIN"; pem.find(mark) != pem.rfind(mark))
+			session.note(
+				"these are two certificates; for a trust store that takes one from a file, "
+				"such as Java's, export each with --only");
 		session.print(session.is_table()
 				      ? pem
 				      : structured(Json::object({{"pem", pem}}), session.style.format));

@@ -286,3 +286,14 @@ TEST_CASE("the confirmation of an event shows the scope that the response states
 	CHECK(printed(R"("scope":"cluster","fabrics":[])") == "ann: user.disabled in the cluster\n");
 	CHECK(printed(R"("scope":"fabric","fabrics":["edge"])") == "ann: user.disabled in fabric edge\n");
 }
+
+TEST_CASE("a command that has read an object writes it only if it is unchanged")
+{
+	TestWorld ctl;
+	ctl.answer(200, R"({"configured": false})", {{"etag", "\"a\""}}).answer(200, "{}");
+	REQUIRE(ctl({"intercept-ca", "generate"}) == 0);
+	CHECK(ctl.requests.back().headers.front() == Headers::value_type("If-Match", "\"a\""));
+	ctl.answer(200, R"([{"id": "ci", "etag": "\"b\""}])").answer(200, "{}");
+	REQUIRE(ctl({"service-account", "update", "ci", "--description", "builds"}) == 0);
+	CHECK(ctl.requests.back().headers.front() == Headers::value_type("If-Match", "\"b\""));
+}

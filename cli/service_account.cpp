@@ -1,5 +1,6 @@
 // neuwerkctl service-account, token: accounts of programs and what they log in with.
 #include "base/text.h"
+#include "checked_write.h"
 #include "client/client.h"
 #include "nouns.h"
 
@@ -11,9 +12,9 @@ const std::string accounts_path = "/api/v1/service-accounts";
 
 // An account by its id, or by its name when only one active account has it. The API has no GET by id (spec
 // §5.6), so the list is read.
-Result<Json> find_account(const Session &session, const std::string &words)
+Result<Json> find_account(const Session &session, const std::string &words, const char *query = "")
 {
-	const auto answer = session.client().get(accounts_path);
+	const auto answer = session.client().get(accounts_path + query);
 	if (!answer)
 		return std::unexpected(answer.error());
 	const Json *found = nullptr;
@@ -49,7 +50,7 @@ Result<> create_account(const Session &session)
 // PUT replaces everything: what the line does not say stays as it is.
 Result<> update_account(const Session &session)
 {
-	const auto account = find_account(session, session.words.get("ACCOUNT"));
+	const auto account = find_account(session, session.words.get("ACCOUNT"), "?etags=true");
 	if (!account)
 		return std::unexpected(account.error());
 	const auto field = [&](const char *option, const char *key) -> Json {
@@ -58,7 +59,8 @@ Result<> update_account(const Session &session)
 	const Json body = Json::object({{"name", field("--name", "name")},
 					{"description", field("--description", "description")},
 					{"role", field("--role", "role")}});
-	return session.send("PUT", account_path(*account), body, as_object(session.style));
+	return send_if_unchanged(session, (*account)["etag"].text(), "PUT", account_path(*account), body,
+				 as_object(session.style));
 }
 
 std::string created_query(const Words &words)

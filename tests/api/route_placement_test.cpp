@@ -52,7 +52,7 @@ const std::map<Placement, std::vector<std::string_view>> expected_places = {
 			"POST /api/v1/settings/tls-intercept-ca/rollback", "DELETE /api/v1/settings/tls-intercept-ca/previous",
 			"POST /api/v1/settings/sso/providers", "PUT /api/v1/settings/sso/providers/{id}",
 			"DELETE /api/v1/settings/sso/providers/{id}", "POST /api/v1/settings/sso/providers/{id}/test",
-			"PUT /api/v1/feeds/{name}", "DELETE /api/v1/feeds/{name}", "POST /api/v1/feeds/{name}/refresh",
+			"PUT /api/v1/feeds/{name}", "PATCH /api/v1/feeds/{name}", "DELETE /api/v1/feeds/{name}", "POST /api/v1/feeds/{name}/refresh",
 			"POST /api/v1/feeds/{name}/approve", "POST /api/v1/feed-previews", "PUT /api/v1/clients/{address}/label",
 			"POST /api/v1/threats/silences", "DELETE /api/v1/threats/silences/{id}"}},
 		{leader_or_stale, {
@@ -62,6 +62,7 @@ const std::map<Placement, std::vector<std::string_view>> expected_places = {
 			"GET /api/v1/settings/performance-mode", "GET /api/v1/settings/threat-intel",
 			"GET /api/v1/settings/tls-intercept-ca", "GET /api/v1/settings/tls-intercept-ca/cert",
 			"GET /api/v1/settings/tls-intercept-ca/bundle", "GET /api/v1/feeds", "GET /api/v1/feeds/{name}",
+			"GET /api/v1/settings/tls-intercept-ca/bundle/{state}", "GET /api/v1/auth/affected-tokens",
 			"GET /api/v1/settings/sso/providers", "GET /api/v1/settings/sso/providers/{id}",
 			"GET /api/v1/threats/feeds/status", "GET /api/v1/threats/silences", "GET /api/v1/secrets"}},
 		{here, {

@@ -37,6 +37,7 @@ const Audience audiences[] = {
 		"GET settings/log-format", "GET settings/log-level", "GET settings/performance-mode",
 		"GET settings/sso/providers", "GET settings/sso/providers/{id}", "GET settings/threat-intel",
 		"GET settings/tls-intercept-ca", "GET settings/tls-intercept-ca/bundle", "GET settings/tls-intercept-ca/cert",
+		"GET settings/tls-intercept-ca/bundle/{state}",
 		"GET stats", "GET status", "GET threats/feeds/status", "GET threats/silences", "GET traffic/history"}},
 	{{"readonly", "admin", "socket"}, {
 		"GET audit/findings", "GET audit/findings/local", "GET clients", "GET clients/{address}",
@@ -58,6 +59,7 @@ const Audience audiences[] = {
 		"POST cluster/members/{node_id}/remove", "POST cluster/merge", "DELETE cluster/records/members/{name}",
 		"POST config", "POST config/adopt", "POST config/overrule", "POST config/promote", "POST config/rollback",
 		"POST events", "POST fabrics/{name}/keys/{verb}", "POST feed-previews", "DELETE feeds/{name}",
+		"GET auth/affected-tokens", "PATCH feeds/{name}",
 		"PUT feeds/{name}", "POST feeds/{name}/approve", "POST feeds/{name}/refresh", "POST integrations",
 		"DELETE integrations/{name}", "PUT integrations/{name}", "DELETE node/drain", "PUT node/drain",
 		"DELETE nodes/{name}", "DELETE nodes/{name}/drained", "PUT nodes/{name}/drained",

@@ -24,8 +24,8 @@ class Interception(unittest.TestCase):
         with contextlib.suppress(OSError), self.tls.wrap_socket(connection, server_side=True) as secured:
             serve_page(secured, peer)
 
-    def copy_certificate(self) -> None:
-        shutil.copy(self.machine.path("neuwerk.crt"), self.client.path("."))
+    def copy_certificate(self, name: str = "neuwerk.crt") -> None:
+        shutil.copy(self.machine.path(name), self.client.path("."))
 
     def await_proxy(self) -> None:
         eventually(lambda: "proxy_up 1" in self.machine.type("curl -s 127.0.0.1:8080/metrics | grep ^proxy_up").text, "the proxy", TIMEOUT_S)
@@ -47,7 +47,7 @@ class Interception(unittest.TestCase):
             "2. Make the clients trust it": self.copy_certificate, "5. Try it": self.await_proxy,
             "neuwerkctl audit list": self.await_finding,
             "HTTPS_PROXY=http://10.0.0.1:3128 curl -sS https://api.example.com/docs/intro": self.await_proxy,
-            "csplit -sz -f neuwerk- -b %d.crt neuwerk.crt '/BEGIN CERT/' '{*}'": self.copy_certificate}).follow()
+            "cp neuwerk-2.crt /usr/local/share/ca-certificates/ && update-ca-certificates": lambda: self.copy_certificate("neuwerk-2.crt")}).follow()
 
 
 if __name__ == "__main__":

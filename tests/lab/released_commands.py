@@ -43,6 +43,7 @@ def _feeds(run: Session) -> None:
     run("feed add --dry-run", "partners", "--file", "-", stdin=long_list)
     for name in ("partners", "spare"):
         run("feed add", name, "--file", "-", "--threat", "high", stdin=long_list)
+    run("feed edit", "spare", "--threat", "low")
     run("feed refresh", "spare", "--file", "-", stdin=long_list + "192.0.2.200\n")
     run.node.ctl_run("feed", "refresh", "spare", "--file", "-", input=LISTED)  # This version awaits approval.
     for verb in ("show", "approve", "delete"):

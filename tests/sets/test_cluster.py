@@ -69,6 +69,7 @@ class Leaderless(unittest.TestCase):
         self.addCleanup(TcpServer(third.internet, WEB, answer_lines).close)
         first.ctl("feed", "add", "partners", "--include-subdomains", "--interval", "1s", "--url", publisher.put("partners", MANY + "192.0.2.1\n"))
         eventually(lambda: second.ctl("feed", "list"), "another member has the feed")
+        self.assertEqual(len({each.api("GET", "/api/v1/feeds?etags=true")[1][0]["etag"] for each in (first, second)}), 1)
         second.apply(guarding("partners"))
         await_only(third, "192.0.2.1", "192.0.2.2")
         publisher.put("partners", MANY + "192.0.2.2\n")
@@ -88,6 +89,8 @@ class Propagation(FleetTest):
         leader = leader_of(members)
         follower = next(each for each in members if each is not leader)
         follower.ctl("feed", "add", "partners", "--include-subdomains", "--interval", "1s", "--url", publisher.put("partners", MANY + "192.0.2.1\n"))
+        seen = {"If-Match": follower.api("GET", "/api/v1/feeds?etags=true")[1][0]["etag"]}
+        self.assertEqual([follower.api("PATCH", "/api/v1/feeds/partners", {}, seen)[0] for _ in range(2)], [200, 409])
         version = leader.push(guarding("partners"))
         await_only(node, "192.0.2.1", "192.0.2.2")
         before = received_bytes(node)

@@ -150,7 +150,7 @@ class FullRunDirectory(unittest.TestCase):
         refused = upload("refresh", 35_000)
         self.assertNotEqual(refused.returncode, 0)
         self.assertIn("does not enforce its newest version", refused.stderr)
-        self.assertEqual([each["state"] for each in appliance.ctl("feed", "list")], ["stale"])
+        self.assertEqual([(each["state"], each["enforced"]["hostnames"]) for each in appliance.ctl("feed", "list")], [("stale", 10_000)])
         self.assertIn("No space left", check_of(appliance, "feeds")["detail"])
         (run / "filler").unlink()
         eventually(lambda: appliance.ctl("feed", "list")[0]["state"] == "current", "the node enforces it once there is room", 60)

@@ -2,6 +2,7 @@
 #include "api/all_routes.h"
 
 #include "api/remembered_answers.h"
+#include "api/stale_writes.h"
 
 namespace neuwerk::api {
 
@@ -18,6 +19,7 @@ Routes all_routes(Services &services, Routes more)
 	add_secrets_routes(routes, services);
 	add_limits_routes(routes, services);
 	std::ranges::move(more, std::back_inserter(routes));
+	refuse_stale_writes(routes, services.store);
 	remember_answers(routes, services);
 	add_openapi_route(routes); // last: it describes the others
 	return routes;

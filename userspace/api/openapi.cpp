@@ -3,6 +3,7 @@
 
 #include "api/schema_components.h"
 #include "api/schemas.h"
+#include "api/stale_writes.h"
 #include "base/text.h"
 
 #include <boost/json/object.hpp>
@@ -113,6 +114,11 @@ json::array parameters_of(const Route &route)
 	}
 	for (const std::string_view name : route.documentation.query)
 		parameters.push_back(parameter(name, "query", parameter_of_query(name)));
+	if (checks_entity_tag(route))
+		parameters.push_back({{"name", "If-Match"},
+				      {"in", "header"},
+				      {"description", "the object's entity tag; 409 if it has changed since"},
+				      {"schema", {{"type", "string"}}}});
 	if (route.method == Method::get && route.placement != Placement::here) {
 		parameters.push_back(
 			{{"name", "consistency"},

@@ -27,6 +27,7 @@ constexpr Parameter query[] = {
 	{"document", R"("schema": {"type": "boolean"}, "description": "also return the document as a write would store it")"},
 	{"dst_cidr", R"("schema": {"type": "array", "items": {"type": "string", "examples": ["198.51.100.0/24"]}})"},
 	{"dst_port", R"("schema": {"type": "array", "items": {"type": "string", "pattern": "^\\d+(-\\d+)?$"}})"},
+	{"etags", R"("schema": {"type": "boolean"}, "description": "add the member etag to each object, for If-Match")"},
 	{"feed", R"("schema": {"type": "array", "items": {"type": "string"}})"},
 	{"finding_type", R"("schema": {"type": "array", "items": {"type": "string", "enum": ["dns_deny", "l4_deny", "tls_deny", "icmp_deny", "auth_sso", "nat_exhausted", "admission_deny", "blocked"]}})"},
 	{"format", R"("schema": {"type": "string", "examples": ["yaml"]}, "description": "yaml returns YAML; source returns the YAML as it was written, if it was written as YAML; any other value returns JSON")"},

@@ -27,8 +27,8 @@ struct SettingTexts {
 		// clang-format off
 		schema = text(R"({"type": "object", "properties": {")", of.field, R"(": {"anyOf": [)", word, R"(, {"type": "null"}],
 			"description": "null: each node has the one of its configuration"},
-			"expires_at": {"anyOf": [{"type": "string", "format": "date-time"}, {"type": "null"}]}
-			}, "required": [")", of.field, R"(", "expires_at"]})");
+			"expires_at": {"anyOf": [{"type": "string", "format": "date-time"}, {"type": "null"}]},
+			"etag": {"type": "string", "description": "with etags=true"}}, "optional": ["etag"]})");
 		update_schema = text(R"({"type": "object", "properties": {")", of.field, R"(": )", word, R"(,
 			"ttl_secs": {"type": ["integer", "null"], "minimum": 1, "maximum": )", choice_longest_s, R"(,
 			"description": "seconds until it expires"}}, "required": [")", of.field, R"("]})");

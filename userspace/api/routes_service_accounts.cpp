@@ -37,7 +37,7 @@ json::value value_of(const Account &account)
 			    {"status", account.enabled ? "active" : "disabled"}};
 }
 
-json::value value_of(const TokenMeta &token, bool is_rejected = false)
+json::value value_of(const TokenMeta &token, std::string_view status = "active")
 {
 	return json::object{{"id", token.id},
 			    {"service_account_id", token.service_account_id},
@@ -49,7 +49,7 @@ json::value value_of(const TokenMeta &token, bool is_rejected = false)
 			    {"last_used_at", value_of(token.last_used_at)},
 			    {"kid", token.kid},
 			    {"role", name(token.role)},
-			    {"status", token.revoked_at || is_rejected ? "revoked" : "active"}};
+			    {"status", token.revoked_at ? "revoked" : status}};
 }
 
 json::value value_of(const identity::MintedToken &minted)
@@ -177,17 +177,55 @@ Response list_tokens(const Services &services, const Call &call)
 	const auto keys = services.identity.keys();
 	if (!keys)
 		return error_response(keys.error());
+	const std::string id = account_id(call).value();
+	const auto account = services.identity.account(id);
 	json::array list;
 	for (const TokenMeta &token : *all) {
 		const auto key = std::ranges::find(*keys, token.kid, &identity::KeyInfo::kid);
 		const bool is_retired = key == keys->end() || !key->active;
-		list.push_back(value_of(token, is_retired || is_revoked_by_event(services, token)));
+		list.push_back(value_of(token, is_retired || is_revoked_by_event(services, token) ? "revoked"
+					       : account && token.role > account->role ? "suspended"
+										       : "active"));
 	}
 	Response response{.body = json::serialize(list)};
-	const std::string id = account_id(call).value();
-	if (const auto account = services.identity.account(id);
-	    !account && account.error().kind == ErrorKind::not_found)
+	if (!account && account.error().kind == ErrorKind::not_found)
 		response.headers.emplace_back("X-Neuwerk-Warning", "there is no service account " + id);
+	return response;
+}
+
+// A token is refused while its role exceeds that of its account.
+void warn_of_role_change(const Services &services, const Account &before, const Account &after,
+			 Response &response)
+{
+	if (before.role == after.role)
+		return;
+	const auto is_affected = [&](const TokenMeta &token) {
+		const bool has_expired =
+			token.expires_at &&
+			parse_time_ms(*token.expires_at).value_or(INT64_MAX) < services.now_ms();
+		return (token.role > before.role) != (token.role > after.role) && !token.revoked_at &&
+		       !has_expired && !is_revoked_by_event(services, token);
+	};
+	const auto count = std::ranges::count_if(
+		services.identity.tokens(after.id).value_or(std::vector<TokenMeta>()), is_affected);
+	if (count != 0)
+		response.headers.emplace_back(
+			"x-neuwerk-warning",
+			text(after.role < before.role
+				     ? "tokens that are suspended, because their role exceeds the account's: "
+				     : "suspended tokens that work again: ",
+			     count));
+}
+
+Response replace_account(const Services &services, const Call &call, state::Session &session)
+{
+	const auto before = account_of(services.identity, call);
+	const auto written = update(services.identity, call, session);
+	if (!before || !written)
+		return answer(written);
+	Response response =
+		before->name == written->name ? answer(written) : answer_named(services.identity, written);
+	warn_of_role_change(services, *before, *written, response);
 	return response;
 }
 
@@ -218,8 +256,9 @@ Result<> revoke(Identity &identity, const Call &call, state::Session &session)
 	return identity.revoke_token(account, *token, session);
 }
 
-void add_account_routes(Routes &routes, Identity &identity)
+void add_account_routes(Routes &routes, Services &services)
 {
+	Identity &identity = services.identity;
 	routes.push_back(
 		{.method = Method::get,
 		 .path = collection,
@@ -252,10 +291,7 @@ void add_account_routes(Routes &routes, Identity &identity)
 					    .request = "#ServiceAccountFields",
 					    .response = "#ServiceAccount"},
 			  .change = [&](const Call &call, state::Session &session) {
-				  const auto before = account_of(identity, call);
-				  const auto written = update(identity, call, session);
-				  const bool is_renamed = before && written && before->name != written->name;
-				  return is_renamed ? answer_named(identity, written) : answer(written);
+				  return replace_account(services, call, session);
 			  }});
 	// The published Terraform provider updates with an empty id, and identifies the account by name.
 	routes.push_back({.method = Method::put,
@@ -329,7 +365,7 @@ void add_token_routes(Routes &routes, Services &services)
 
 void add_service_accounts_routes(Routes &routes, Services &services)
 {
-	add_account_routes(routes, services.identity);
+	add_account_routes(routes, services);
 	add_token_routes(routes, services);
 }
 

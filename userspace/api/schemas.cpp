@@ -22,7 +22,8 @@ std::vector<Schema> all_schemas()
 "id": {"type": "string", "format": "uuid"}, "name": {"type": "string"},
 "description": {"type": ["string", "null"]}, "created_at": {"type": "string", "format": "date-time"},
 "created_by": {"type": "string"}, "role": {"type": "string", "enum": ["monitor", "readonly", "admin"]},
-"status": {"type": "string", "enum": ["active", "disabled"]}}})"},
+"status": {"type": "string", "enum": ["active", "disabled"]},
+"etag": {"type": "string", "description": "with etags=true"}}, "optional": ["etag"]})"},
 		{"ServiceAccounts",
 		 R"({"type": "array", "items": {"$ref": "#/components/schemas/ServiceAccount"}})"},
 		{"ServiceAccountFields", R"({"type": "object", "properties": {
@@ -34,7 +35,8 @@ std::vector<Schema> all_schemas()
 "created_by": {"type": "string"}, "expires_at": {"type": ["string", "null"], "format": "date-time"},
 "revoked_at": {"type": ["string", "null"], "format": "date-time"},
 "last_used_at": {"type": ["string", "null"], "format": "date-time", "description": "up to 60 s late"},
-"kid": {"type": "string"}, "role": {"type": "string", "enum": ["monitor", "readonly", "admin"]}, "status": {"type": "string", "enum": ["active", "revoked"]}}})"},
+"kid": {"type": "string"}, "role": {"type": "string", "enum": ["monitor", "readonly", "admin"]},
+"status": {"type": "string", "enum": ["active", "suspended", "revoked"], "description": "suspended: refused while its role exceeds the account's"}}})"},
 		{"ServiceAccountTokens",
 		 R"({"type": "array", "items": {"$ref": "#/components/schemas/ServiceAccountToken"}})"},
 		{"ServiceAccountTokenFields", R"({"type": "object", "properties": {
@@ -63,7 +65,8 @@ std::vector<Schema> all_schemas()
 }, "required": ["api_server_url", "ca_cert_pem", "service_account_token"]})"},
 		{"PerformanceMode", R"({"type": "object", "properties": {
 "enabled": {"type": "boolean"},
-"source": {"anyOf": [{"type": "string", "enum": ["local", "cluster"]}, {"type": "null"}], "description": "null until it is set"}}})"},
+"source": {"anyOf": [{"type": "string", "enum": ["local", "cluster"]}, {"type": "null"}], "description": "null until it is set"},
+"etag": {"type": "string", "description": "with etags=true"}}, "optional": ["etag"]})"},
 		{"PerformanceModeUpdate", R"({"type": "object", "properties": {
 "enabled": {"type": "boolean"}
 }, "required": ["enabled"]})"},
@@ -76,7 +79,8 @@ std::vector<Schema> all_schemas()
 "urlhaus": {"$ref": "#/components/schemas/ThreatFeedSettings"},
 "spamhaus_drop": {"$ref": "#/components/schemas/ThreatFeedSettings"}}},
 "remote_enrichment": {"type": "object", "properties": {"enabled": {"type": "boolean"}}},
-"source": {"anyOf": [{"type": "string", "enum": ["local", "cluster"]}, {"type": "null"}], "description": "null until it is set"}}})"},
+"source": {"anyOf": [{"type": "string", "enum": ["local", "cluster"]}, {"type": "null"}], "description": "null until it is set"},
+"etag": {"type": "string", "description": "with etags=true"}}, "optional": ["etag"]})"},
 		{"ThreatIntelSettingsUpdate", R"({"type": "object", "properties": {
 "enabled": {"type": ["boolean", "null"]}, "alert_threshold": {"anyOf": [{"type": "string", "enum": ["low", "medium", "high", "critical"]}, {"type": "null"}]}
 }})"},
@@ -218,7 +222,8 @@ std::vector<Schema> all_schemas()
 "readonly_groups": {"type": "array", "items": {"type": "string"}},
 "cluster_view_groups": {"type": "array", "items": {"type": "string"}},
 "readonly_email_domains": {"type": "array", "items": {"type": "string"}},
-"allowed_email_domains": {"type": "array", "items": {"type": "string"}}}})"},
+"allowed_email_domains": {"type": "array", "items": {"type": "string"}},
+"etag": {"type": "string", "description": "with etags=true"}}, "optional": ["etag"]})"},
 		{"SsoProviderCreate", R"({"type": "object", "properties": {
 "name": {"type": "string", "pattern": "\\S"}, "enabled": {"type": ["boolean", "null"]},
 "display_order": {"type": ["integer", "null"], "minimum": -2147483648, "maximum": 2147483647},

@@ -24,6 +24,8 @@ export type ServiceAccounts = ServiceAccount[];
 
 export interface ApiSchemas {
 	AccessChanges?: AccessChanges;
+	AffectedToken?: AffectedToken;
+	AffectedTokens?: AffectedTokens;
 	AuditFinding?: AuditFinding;
 	AuditFindings?: AuditFindings;
 	AuthUser?: AuthUser;
@@ -228,6 +230,18 @@ export interface ExamplePacket {
 	hostname?: string;
 	inbound?: boolean;
 	any_external_address?: boolean;
+}
+export interface AffectedToken {
+	id: string;
+	name: string | null;
+	service_account_id: string;
+}
+export interface AffectedTokens {
+	/**
+	 * those of the service account sub; the tokens of a person are not recorded
+	 */
+	own: AffectedToken[];
+	created: AffectedToken[];
 }
 export interface AuditFinding {
 	finding_type:
@@ -987,6 +1001,10 @@ export interface Feed {
 	unused: boolean;
 	enforced: FeedVersion | null;
 	held: FeedVersion | null;
+	/**
+	 * with etags=true
+	 */
+	etag?: string;
 }
 export interface FeedVersion {
 	id: string;
@@ -1186,6 +1204,10 @@ export interface InterceptCaStatus {
 	warnings?: string[];
 	next?: InterceptCa;
 	previous?: InterceptCa;
+	/**
+	 * with etags=true
+	 */
+	etag?: string;
 }
 export interface InterceptCaUpload {
 	/**
@@ -1212,6 +1234,10 @@ export interface ListedClient {
 }
 export interface MemberConfig {
 	lines: string[];
+	/**
+	 * a member has this address already
+	 */
+	is_member: boolean;
 }
 export interface MemberLabels {
 	uuid: string;
@@ -1243,7 +1269,10 @@ export interface ServiceAccountToken {
 	last_used_at: string | null;
 	kid: string;
 	role: "monitor" | "readonly" | "admin";
-	status: "active" | "revoked";
+	/**
+	 * suspended: refused while its role exceeds the account's
+	 */
+	status: "active" | "suspended" | "revoked";
 }
 export interface NamedPolicy {
 	/**
@@ -2142,6 +2171,10 @@ export interface PerformanceMode {
 	 * null until it is set
 	 */
 	source: "local" | "cluster" | null;
+	/**
+	 * with etags=true
+	 */
+	etag?: string;
 }
 export interface PerformanceModeUpdate {
 	enabled: boolean;
@@ -2615,6 +2648,10 @@ export interface ServiceAccount {
 	created_by: string;
 	role: "monitor" | "readonly" | "admin";
 	status: "active" | "disabled";
+	/**
+	 * with etags=true
+	 */
+	etag?: string;
 }
 export interface ServiceAccountFields {
 	name: string;
@@ -2697,6 +2734,10 @@ export interface SsoProvider {
 	cluster_view_groups: string[];
 	readonly_email_domains: string[];
 	allowed_email_domains: string[];
+	/**
+	 * with etags=true
+	 */
+	etag?: string;
 }
 export interface SsoProviderCreate {
 	name: string;
@@ -2909,6 +2950,10 @@ export interface ThreatIntelSettings {
 	 * null until it is set
 	 */
 	source: "local" | "cluster" | null;
+	/**
+	 * with etags=true
+	 */
+	etag?: string;
 }
 export interface ThreatIntelSettingsUpdate {
 	enabled?: boolean | null;

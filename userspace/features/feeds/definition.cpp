@@ -14,6 +14,7 @@ namespace {
 
 constexpr std::size_t text_limit_bytes = 4096, list_limit_count = 64;
 constexpr std::int64_t spamhaus_pause_s = 3600;
+constexpr std::string_view recognised_format = "auto"; // An edit removes the stored format with it.
 
 std::unexpected<Error> invalid(std::string what)
 {
@@ -46,6 +47,31 @@ Result<> check_source(const Definition &feed)
 	return {};
 }
 
+Result<Definition> with_fields(Definition feed, std::string_view json, const api::Fields::Choices &formats)
+{
+	api::Fields fields(json);
+	fields.optional("url", feed.url);
+	fields.optional("headers", feed.headers);
+	fields.optional("format", feed.format, formats);
+	fields.optional("select", feed.selection);
+	fields.optional("keep_reserved", feed.keeps_reserved);
+	fields.optional("use_url_hosts", feed.uses_url_hosts);
+	fields.optional("include_subdomains", feed.includes_subdomains);
+	fields.optional("interval_secs", feed.interval_s);
+	fields.optional("threat_severity", feed.severity, {"none", "low", "medium", "high", "critical"});
+	feed.url = trimmed(feed.url);
+	if (feed.severity == "none")
+		feed.severity.clear();
+	NW_TRY(check_feed_name(feed.name));
+	NW_TRY(fields.result());
+	NW_TRY(check_source(feed));
+	if (const std::int64_t shortest_s = std::max<std::int64_t>(feed.shortest_pause_s(), 1);
+	    feed.interval_s < shortest_s || feed.interval_s > longest_interval_s)
+		return invalid(text("interval_secs: expected ", shortest_s, " to ", longest_interval_s,
+				    " for this publisher"));
+	return feed;
+}
+
 } // namespace
 
 Result<> check_feed_name(std::string_view name)
@@ -63,26 +89,21 @@ Result<Definition> Definition::of_request(std::string name, std::string_view jso
 	Definition feed{std::move(name)};
 	if (std::ranges::count(api::threat_feeds, feed.name) != 0)
 		feed.severity = feed.name == "spamhaus_drop" ? "critical" : "high";
-	api::Fields fields(json);
-	fields.optional("url", feed.url);
-	fields.optional("headers", feed.headers);
-	fields.optional("format", feed.format, {format_names.begin(), format_names.end()});
-	fields.optional("select", feed.selection);
-	fields.optional("keep_reserved", feed.keeps_reserved);
-	fields.optional("use_url_hosts", feed.uses_url_hosts);
-	fields.optional("include_subdomains", feed.includes_subdomains);
-	fields.optional("interval_secs", feed.interval_s);
-	fields.optional("threat_severity", feed.severity, {"none", "low", "medium", "high", "critical"});
-	feed.url = trimmed(feed.url);
-	if (feed.severity == "none")
-		feed.severity.clear();
-	NW_TRY(check_feed_name(feed.name));
-	NW_TRY(fields.result());
-	NW_TRY(check_source(feed));
-	if (const std::int64_t shortest_s = std::max<std::int64_t>(feed.shortest_pause_s(), 1);
-	    feed.interval_s < shortest_s || feed.interval_s > longest_interval_s)
-		return invalid(text("interval_secs: expected ", shortest_s, " to ", longest_interval_s,
-				    " for this publisher"));
+	return with_fields(std::move(feed), json, {format_names.begin(), format_names.end()});
+}
+
+Result<Definition> Definition::edited(std::string_view json) const
+{
+	api::Fields::Choices formats(format_names.begin(), format_names.end());
+	formats.push_back(recognised_format);
+	Definition feed = NW_TRY(with_fields(*this, json, formats));
+	std::optional<std::vector<std::string>> new_headers;
+	api::Fields(json).optional("headers", new_headers);
+	if (!headers.empty() && !new_headers && feed.source() != source())
+		return invalid("the stored request headers can hold a key, so they do not go to another "
+			       "server: give them again, or remove them");
+	if (feed.format == recognised_format)
+		feed.format.clear();
 	return feed;
 }
 
@@ -111,6 +132,7 @@ std::string Definition::record(const crypto::SealingKey &sealing) const
 	return json_fields::Writer()
 		.set("name", name)
 		.set("source", source())
+		.set("write_id", crypto::random_uuid()) // A new URL or header must change the entity tag.
 		.set("secret_envelope",
 		     crypto::seal(sealing,
 				  json_fields::Writer().set("url", url).set("headers", headers).json()))

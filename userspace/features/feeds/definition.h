@@ -23,6 +23,8 @@ struct Definition {
 
 	// Reads the body of a request. The names threatfox, urlhaus and spamhaus_drop imply a severity.
 	[[nodiscard]] static Result<Definition> of_request(std::string name, std::string_view json);
+	// Returns this definition with the fields that the body of a request has.
+	[[nodiscard]] Result<Definition> edited(std::string_view json) const;
 	[[nodiscard]] static Result<Definition> of_record(std::string_view json,
 							  const crypto::SealingKey &sealing);
 	[[nodiscard]] std::string record(const crypto::SealingKey &sealing) const;

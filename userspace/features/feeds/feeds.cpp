@@ -171,12 +171,12 @@ bool Feeds::is_policy_provisional() const
 	       distribution_.is_rolling_out();
 }
 
-void Feeds::add_routes(api::Routes &routes, api::Services &)
+void Feeds::add_routes(api::Routes &routes, api::Services &services)
 {
-	feeds::add_feed_routes(routes, {repository_, loader_, sets_, context_.now_ms,
-					[this] { return download_options(); },
-					context_.config.subscription.has_value(),
-					[this] { return is_policy_provisional(); }});
+	feeds::add_feed_routes(
+		routes, services.store,
+		{repository_, loader_, sets_, context_.now_ms, [this] { return download_options(); },
+		 context_.config.subscription.has_value(), [this] { return is_policy_provisional(); }});
 }
 
 // All nodes would fail together, so a fault is only a warning.

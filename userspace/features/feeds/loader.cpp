@@ -69,6 +69,25 @@ Result<sets::SharedList> Loader::read(const std::string &feed, const sets::Share
 Result<> Loader::load(const std::string &feed)
 {
 	const std::scoped_lock loading(load_mutex_);
+	return load_locked(feed);
+}
+
+bool Loader::load_unless_busy(const std::string &feed)
+{
+	if (const std::unique_lock loading(load_mutex_, std::try_to_lock); loading) {
+		(void)load_locked(feed);
+		return true;
+	}
+	const auto stored = ContentStore(store_, feed).head(false).value_or(std::nullopt);
+	const auto enforced = sets_.feeds();
+	const auto state = enforced->states.find(feed);
+	return !stored ||
+	       (state != enforced->states.end() && state->second->head.version == stored->version &&
+		state->second->head.updated_ms == stored->updated_ms);
+}
+
+Result<> Loader::load_locked(const std::string &feed)
+{
 	const sets::SharedList known = sets_.lists(sets::ListKind::feed)[feed];
 	const auto list = read(feed, known);
 	std::unique_lock lock(mutex_);
@@ -96,16 +115,19 @@ Result<> Loader::load(const std::string &feed)
 // NamedSets retries by itself, so a refusal counts only while another version is enforced.
 std::string Loader::fault_of(const std::string &feed) const
 {
+	std::unique_lock lock(mutex_);
+	if (errors_.contains(feed))
+		return errors_.at(feed);
+	if (!refusals_.contains(feed))
+		return {};
+	const std::string refusal = refusals_.at(feed);
+	lock.unlock();
 	const sets::SharedList stored = sets_.lists(sets::ListKind::feed)[feed];
 	const auto enforced = sets_.feeds();
 	const auto state = enforced->states.find(feed);
-	const std::scoped_lock lock(mutex_);
-	if (errors_.contains(feed))
-		return errors_.at(feed);
-	if (!refusals_.contains(feed) || !stored ||
-	    (state != enforced->states.end() && state->second->list->digest == stored->digest))
+	if (!stored || (state != enforced->states.end() && state->second->list->digest == stored->digest))
 		return {};
-	return "this node does not enforce its newest version: " + refusals_.at(feed);
+	return "this node does not enforce its newest version: " + refusal;
 }
 
 void Loader::load_changed()

@@ -14,12 +14,15 @@ public:
 
 	// A feed whose records cannot be read keeps its entries.
 	[[nodiscard]] Result<> load(const std::string &feed);
+	// Does not wait for another load. Returns false if the stored version is still to be loaded.
+	[[nodiscard]] bool load_unless_busy(const std::string &feed);
 	void load_changed();                                             // and those that have failed
 	[[nodiscard]] std::map<std::string, std::string> errors() const; // by feed
 	// Returns why this node does not enforce the stored version of a feed, or an empty text.
 	[[nodiscard]] std::string fault_of(const std::string &feed) const;
 
 private:
+	[[nodiscard]] Result<> load_locked(const std::string &feed);
 	void note_change(std::string_view key);
 	[[nodiscard]] Result<sets::SharedList> read(const std::string &feed,
 						    const sets::SharedList &known) const;

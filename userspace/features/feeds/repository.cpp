@@ -14,6 +14,7 @@ namespace {
 using Operations = std::vector<state::Operation>;
 
 constexpr const char *own_actor = "neuwerkd";
+constexpr const char *changed_meanwhile = "the feed was changed meanwhile: try again";
 
 std::string definition_key(std::string_view name)
 {
@@ -80,7 +81,7 @@ Result<> Repository::write(StoredFeed &feed, Operations operations, const std::s
 	append(operations, {state::require(key, feed.revision), state::put(key, feed.status.json())});
 	const auto written = deps_.store.write({std::move(operations), actor});
 	if (!written && written.error().kind == ErrorKind::conflict)
-		return fail(ErrorKind::conflict, "the feed was changed meanwhile: try again");
+		return fail(ErrorKind::conflict, changed_meanwhile);
 	return written.transform([&](state::Index) { feed.revision++; });
 }
 
@@ -140,7 +141,7 @@ Result<> Repository::store_version(StoredFeed &feed, Version version, Operations
 }
 
 Result<> Repository::put(const Definition &feed, std::optional<std::string> content, const std::string &actor,
-			 bool may_replace)
+			 bool may_replace, const Precondition &precondition)
 {
 	if (content && !feed.url.empty())
 		return fail(ErrorKind::invalid_argument, "a feed has either a url or uploaded content");
@@ -149,18 +150,23 @@ Result<> Repository::put(const Definition &feed, std::optional<std::string> cont
 		version = NW_TRY(read(feed, pages_of(std::move(*content))));
 	}
 	const std::scoped_lock lock(write_mutex_);
+	NW_TRY(precondition ? precondition() : Result<>());
 	const auto all = NW_TRY(list());
 	const auto old = std::ranges::find(all, feed.name,
 					   [](const StoredFeed &each) { return each.definition.name; });
 	if (old != all.end() && !may_replace)
 		return fail(ErrorKind::conflict,
-			    text("feed ", feed.name, " exists: refresh it, or replace it (--replace)"));
+			    text("feed ", feed.name,
+				 " exists: edit it, refresh it, or replace all its settings (--replace)"));
 	if (old == all.end() && all.size() >= sets::feed_limit_count)
 		return fail(ErrorKind::conflict,
 			    text("the limit is ", sets::feed_limit_count, " feeds: delete one"));
 	const bool is_new_source = old == all.end() || !old->definition.reads_like(feed);
 	if (is_new_source && feed.url.empty() && !version)
-		return fail(ErrorKind::invalid_argument, "the feed needs a url, or content to upload");
+		return fail(ErrorKind::invalid_argument,
+			    old != all.end() && old->definition.url.empty()
+				    ? "this change affects how the list is read: upload its file again"
+				    : "the feed needs a url, or content to upload");
 	const auto status = deps_.store.get(status_key(feed.name)).value_or(std::nullopt);
 	StoredFeed next{feed, Status::parse(status ? status->value : ""), status ? status->revision : 0};
 	Operations operations{state::put(definition_key(feed.name), feed.record(deps_.sealing))};
@@ -190,12 +196,23 @@ Result<> Repository::put(const Definition &feed, std::optional<std::string> cont
 		.transform([&] { (void)deps_.load(feed.name); });
 }
 
+Result<> Repository::edit(const std::string &name, std::string_view json, std::optional<std::string> content,
+			  const std::string &actor, const Precondition &precondition)
+{
+	const Definition before = NW_TRY(get(name)).definition, after = NW_TRY(before.edited(json));
+	return put(after, std::move(content), actor, true, [&]() -> Result<> {
+		NW_TRY(precondition ? precondition() : Result<>());
+		const auto now = NW_TRY(get(name));
+		return now.definition == before ? Result<>() : fail(ErrorKind::conflict, changed_meanwhile);
+	});
+}
+
 Result<> Repository::upload(const std::string &name, std::string content, const std::string &actor)
 {
 	const auto feed = NW_TRY(get(name));
 	if (!feed.definition.url.empty())
 		return fail(ErrorKind::invalid_argument, "the feed has a url, so it takes no upload");
-	return put(feed.definition, std::move(content), actor);
+	return edit(name, "{}", std::move(content), actor);
 }
 
 Result<> Repository::request_download(const std::string &name, bool is_forced, const std::string &actor)
@@ -243,9 +260,11 @@ Result<> Repository::approve(const std::string &name, std::string_view id, const
 	return {};
 }
 
-Result<> Repository::erase(const std::string &name, const std::string &actor)
+Result<> Repository::erase(const std::string &name, const std::string &actor,
+			   const Precondition &precondition)
 {
 	const std::scoped_lock lock(write_mutex_);
+	NW_TRY(precondition ? precondition() : Result<>());
 	if (const auto feed = get(name); !feed && feed.error().kind == ErrorKind::not_found)
 		return std::unexpected(feed.error());
 	Operations operations = ContentStore(deps_.store, name).erase_all();

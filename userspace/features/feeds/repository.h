@@ -39,10 +39,19 @@ public:
 		return ContentStore(deps_.store, name).sample_held(entry_count);
 	}
 
+	// Runs while no other writer can change the feed. Its error prevents the write.
+	using Precondition = std::function<Result<>()>;
+
 	// Creates or replaces a feed. One with a URL is downloaded later. One without needs `content`, unless
 	// its entries stay the same.
 	[[nodiscard]] Result<> put(const Definition &feed, std::optional<std::string> content,
-				   const std::string &actor, bool may_replace = true);
+				   const std::string &actor, bool may_replace = true,
+				   const Precondition &precondition = {});
+	// Changes the fields that the request body `json` has. Fails with conflict if another writer changes
+	// the feed meanwhile.
+	[[nodiscard]] Result<> edit(const std::string &name, std::string_view json,
+				    std::optional<std::string> content, const std::string &actor,
+				    const Precondition &precondition = {});
 	[[nodiscard]] Result<> upload(const std::string &name, std::string content, const std::string &actor);
 	// Fails with conflict if the publisher forbids a download now, unless `is_forced`.
 	[[nodiscard]] Result<> request_download(const std::string &name, bool is_forced,
@@ -50,7 +59,8 @@ public:
 	// Fails with conflict if `id` is neither empty nor that of the held version.
 	[[nodiscard]] Result<> approve(const std::string &name, std::string_view id,
 				       const std::string &actor);
-	[[nodiscard]] Result<> erase(const std::string &name, const std::string &actor);
+	[[nodiscard]] Result<> erase(const std::string &name, const std::string &actor,
+				     const Precondition &precondition = {});
 
 	// Records the attempt, downloads the feed and records the outcome. It fails only if it cannot write.
 	[[nodiscard]] Result<> refresh(StoredFeed feed, const DownloadOptions &options);

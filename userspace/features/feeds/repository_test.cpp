@@ -249,4 +249,29 @@ TEST_CASE_FIXTURE(Publisher, "a download is discarded if its feed was changed or
 	CHECK(records().empty());
 }
 
+TEST_CASE("an edit keeps the other settings, and sends no stored header to another server")
+{
+	Publisher list;
+	Definition feed{.name = "list",
+			.url = "https://lists.example/a",
+			.headers = {"Key: sesame"},
+			.format = "plain",
+			.severity = "high"};
+	REQUIRE(list.repository.put(feed, std::nullopt, "test"));
+	const auto edit = [&](std::string_view json) {
+		return list.repository.edit("list", json, std::nullopt, "test");
+	};
+	CHECK(edit(R"({"url": "https://lists.example/b", "format": "auto", "include_subdomains": true})"));
+	CHECK_FALSE(edit(R"({"url": "https://other.example/b"})"));
+	CHECK_FALSE(edit(R"({"threat_severity": "low", "interval_secs": 0})"));
+	CHECK_FALSE(list.repository.edit("list", R"({"threat_severity": "low"})", std::nullopt, "test",
+					 [] { return Result<>(fail(ErrorKind::conflict, "stale")); }));
+	feed.url = "https://lists.example/b";
+	feed.format = "";
+	feed.includes_subdomains = true;
+	CHECK(list.repository.get("list")->definition == feed);
+	CHECK(edit(R"({"url": "https://other.example/b", "headers": []})"));
+	CHECK(list.repository.edit("none", "{}", std::nullopt, "test").error().kind == ErrorKind::not_found);
+}
+
 } // namespace neuwerk::feeds

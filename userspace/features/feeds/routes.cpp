@@ -1,6 +1,7 @@
 // Shows a feed without its URL and headers, which may contain keys.
 #include "features/feeds/routes.h"
 
+#include "api/stale_writes.h"
 #include "base/timestamps.h"
 #include "features/feeds/catalogue.h"
 
@@ -42,7 +43,8 @@ const std::vector<api::Schema> schemas{
 "age_secs": {"type": ["integer", "null"]}, "used_by": {"type": "array", "items": {"type": "string"}, "description": "sets of the policy"},
 "unused": {"type": "boolean", "description": "no enabled rule or group uses it"},
 "enforced": {"anyOf": [{"$ref": "#/components/schemas/FeedVersion"}, {"type": "null"}]},
-"held": {"anyOf": [{"$ref": "#/components/schemas/FeedVersion"}, {"type": "null"}]}}})"},
+"held": {"anyOf": [{"$ref": "#/components/schemas/FeedVersion"}, {"type": "null"}]},
+"etag": {"type": "string", "description": "with etags=true"}}, "optional": ["etag"]})"},
 	{"FeedRequest", R"({"type": "object", "properties": {"url": {"type": "string"}, "headers": {"type": "array", "items": {"type": "string"}},
 "content_base64": {"type": "string", "description": "instead of url"}, "format": {"type": "string"}, "select": {"type": "array", "items": {"type": "string"}},
 "keep_reserved": {"type": "boolean"}, "use_url_hosts": {"type": "boolean"}, "include_subdomains": {"type": "boolean"},
@@ -106,7 +108,7 @@ Result<std::optional<std::string>> content_of(std::string_view body)
 
 class FeedHandlers {
 public:
-	explicit FeedHandlers(RouteDependencies deps) : deps_(std::move(deps)) {}
+	FeedHandlers(state::Store &store, RouteDependencies deps) : store_(store), deps_(std::move(deps)) {}
 
 	[[nodiscard]] Result<> check_node() const
 	{
@@ -133,11 +135,12 @@ public:
 			.transform([&](const StoredFeed &feed) {
 				// A client that waits for a download must learn whether its result is
 				// enforced.
-				if (deps_.loader)
-					(void)deps_.loader->load(feed.definition.name);
+				const bool is_loaded =
+					!deps_.loader || deps_.loader->load_unless_busy(feed.definition.name);
 				json::object view = view_of(feed);
-				if (const sets::SharedList list =
-					    deps_.sets.lists(sets::ListKind::feed)[feed.definition.name];
+				if (!is_loaded && view["state"] == "current")
+					view["state"] = "downloading";
+				if (const sets::SharedList list = enforced_list(feed.definition.name);
 				    list && view["enforced"].is_object())
 					view["enforced"].get_object()["entries"] =
 						entries_of(list->parts, *count);
@@ -158,9 +161,18 @@ public:
 		return feed.and_then([&](const Definition &) { return content_of(call.request.body); })
 			.and_then([&](std::optional<std::string> &&content) {
 				return repository().put(*feed, std::move(content), call.subject.sub,
-							call.query_value("replace") != "false");
+							call.query_value("replace") != "false",
+							unchanged(call));
 			})
 			.and_then([&] { return show(call); });
+	}
+
+	[[nodiscard]] Result<json::value> edit(const Call &call) const
+	{
+		auto content = NW_TRY(content_of(call.request.body));
+		NW_TRY(repository().edit(call.parameters.at(0), call.request.body, std::move(content),
+					 call.subject.sub, unchanged(call)));
+		return show(call);
 	}
 
 	[[nodiscard]] Result<json::value> refresh(const Call &call) const
@@ -202,7 +214,9 @@ public:
 		if (deps_.is_policy_provisional() && repository().get(name))
 			return fail(ErrorKind::conflict, "a policy change awaits confirmation or is rolling "
 							 "out, and its rollback may need this feed");
-		return repository().erase(name, call.subject.sub).transform([] { return json::value(); });
+		return repository().erase(name, call.subject.sub, unchanged(call)).transform([] {
+			return json::value();
+		});
 	}
 
 	[[nodiscard]] Result<json::value> preview(const Call &call) const
@@ -241,6 +255,28 @@ private:
 	[[nodiscard]] Repository &repository() const
 	{
 		return deps_.repository.value();
+	}
+
+	[[nodiscard]] Repository::Precondition unchanged(const Call &call) const
+	{
+		return [this, &call] { return api::check_entity_tag(store_, call); };
+	}
+
+	// While the node fails to enforce the stored version, it has only the entries of an older one.
+	[[nodiscard]] json::value enforced_view(const StoredFeed &stored, bool has_fault) const
+	{
+		if (!has_fault)
+			return stored.status.has_entries() ? json_of(stored.status.enforced) : json::value();
+		const sets::SharedList list = enforced_list(stored.definition.name);
+		const Summary summary = list ? count_entries(list->parts) : Summary();
+		return summary.network_count + summary.name_count == 0 ? json::value() : json_of(summary);
+	}
+
+	[[nodiscard]] sets::SharedList enforced_list(const std::string &feed) const
+	{
+		const auto feeds = deps_.sets.feeds();
+		const auto found = feeds->states.find(feed);
+		return found == feeds->states.end() ? nullptr : found->second->list;
 	}
 
 	[[nodiscard]] std::vector<std::string> users_of(const std::string &feed) const
@@ -288,12 +324,12 @@ private:
 			{"used_by", json::value_from(users_of(feed.name))},
 			{"unused", !active || !(active->destination_feeds.contains(feed.name) ||
 						active->source_feeds.contains(feed.name))},
-			{"enforced",
-			 status.has_entries() ? json::value(json_of(status.enforced)) : json::value()},
+			{"enforced", enforced_view(stored, !fault.empty())},
 			{"held",
 			 status.hold_reason.empty() ? json::value() : json::value(json_of(status.held))}};
 	}
 
+	state::Store &store_;
 	const RouteDependencies deps_;
 };
 
@@ -312,10 +348,10 @@ std::string problem_of(const Status &status)
 	return text(cause, "; the version of ", format_time_s(status.succeeded_ms / 1000), " stays enforced");
 }
 
-void add_feed_routes(api::Routes &routes, const RouteDependencies &deps)
+void add_feed_routes(api::Routes &routes, state::Store &store, const RouteDependencies &deps)
 {
 	using api::Reads;
-	const auto handlers = std::make_shared<const FeedHandlers>(deps);
+	const auto handlers = std::make_shared<const FeedHandlers>(store, deps);
 	const auto add = [&](Method method, std::string_view path, Reads reads,
 			     api::Documentation documentation,
 			     Result<json::value> (FeedHandlers::*handler)(const Call &) const) {
@@ -348,6 +384,12 @@ void add_feed_routes(api::Routes &routes, const RouteDependencies &deps)
 	     .response = "#Feed",
 	     .query = {"replace", "limit"}},
 	    &FeedHandlers::put);
+	add(Method::patch, one, Reads::policy_body,
+	    {.summary = "Change the given settings of a feed; the others stay",
+	     .request = "#FeedRequest",
+	     .response = "#Feed",
+	     .query = {"limit"}},
+	    &FeedHandlers::edit);
 	add(Method::erase, one, Reads::no_body,
 	    {.summary = "Delete a feed; 409 while a set of the policy has it", .success = 204},
 	    &FeedHandlers::erase);

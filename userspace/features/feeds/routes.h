@@ -18,7 +18,7 @@ struct RouteDependencies {
 	std::function<bool()> is_policy_provisional; // It may be rolled back automatically.
 };
 
-void add_feed_routes(api::Routes &routes, const RouteDependencies &deps);
+void add_feed_routes(api::Routes &routes, state::Store &store, const RouteDependencies &deps);
 
 // Returns what an operator should know about a feed and what is enforced instead, or the empty string.
 [[nodiscard]] std::string problem_of(const Status &status);

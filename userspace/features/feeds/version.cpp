@@ -32,6 +32,15 @@ void count_omission(Omissions &omissions, std::uint32_t position, std::string wh
 		omissions.examples.push_back({position, std::move(what)});
 }
 
+void count_network(Summary &summary, const Network &network, bool is_alert_only)
+{
+	const bool is_ipv4 = network.address.is_ipv4();
+	summary.network_count++;
+	if (!is_alert_only)
+		summary.coverage.at(is_ipv4 ? 0 : 1) +=
+			std::exp2((is_ipv4 ? 32 : ipv6_site_bits) - network.length);
+}
+
 class ListBuilder {
 public:
 	ListBuilder(const Feed &feed, const Definition &definition, std::span<const Network> never_blocked)
@@ -154,12 +163,8 @@ private:
 		for (const Network &part :
 		     excluded.empty() ? std::vector{network} : networks_without(network, excluded)) {
 			const std::string target = format_network(part);
-			const bool is_ipv4 = part.address.is_ipv4();
 			line.target = target;
-			summary.network_count++;
-			if (!line.is_alert_only)
-				summary.coverage.at(is_ipv4 ? 0 : 1) +=
-					std::exp2((is_ipv4 ? 32 : ipv6_site_bits) - part.length);
+			count_network(summary, part, line.is_alert_only);
 			append(line, entry);
 		}
 	}
@@ -241,6 +246,21 @@ json::object json_of(const Summary &summary)
 		{"never_blocked", json_of(summary.exempt)},
 		{"warnings", json::value_from(summary.warnings)},
 		{"id", summary.id}};
+}
+
+Summary count_entries(const sets::Parts &parts)
+{
+	Summary summary;
+	for (const sets::Part &part : std::span(parts).first(sets::bucket_count))
+		for (const std::string_view written : part.lines()) {
+			const sets::FeedLine line = sets::FeedLine::parse(written);
+			summary.alert_only_count += line.is_alert_only ? 1 : 0;
+			if (!line.is_network())
+				summary.name_count++;
+			else if (const auto network = parse_network(line.target))
+				count_network(summary, *network, line.is_alert_only);
+		}
+	return summary;
 }
 
 Summary summary_of(const json::value &json)

@@ -23,6 +23,8 @@ struct Summary {
 };
 [[nodiscard]] boost::json::object json_of(const Summary &summary);
 [[nodiscard]] Summary summary_of(const boost::json::value &json); // Missing members keep their defaults.
+// Returns what the entries alone tell about a version.
+[[nodiscard]] Summary count_entries(const sets::Parts &parts);
 
 struct Version {
 	sets::Parts parts;   // without a head

@@ -23,12 +23,20 @@ constexpr std::string_view generated_name = "Neuwerk DPI Root CA";
 
 enum class Target { active, next };
 
+Response pem_download(std::string pem, std::string_view file_name)
+{
+	return {.body = std::move(pem),
+		.content_type = "application/x-pem-file",
+		.headers = {{"Content-Disposition", text("attachment; filename=\"", file_name, '"')}}};
+}
+
 class CaHandlers {
 public:
 	CaHandlers(api::Services &services, NodeRole role) : services_(services), role_(std::move(role)) {}
 
 	[[nodiscard]] Response show() const;
 	[[nodiscard]] Response download(bool is_bundle) const;
+	[[nodiscard]] Response download_root(std::string_view state) const;
 	[[nodiscard]] Response generate(Target target, state::Session &session) const;
 	[[nodiscard]] Response upload(Target target, std::string_view body, state::Session &session) const;
 	// Runs CaSlots::activate or CaSlots::roll_back.
@@ -117,11 +125,31 @@ Response CaHandlers::download(bool is_bundle) const
 		for (const auto &each : certificates.value_or(std::vector<crypto::CaCertificate>()))
 			pem += each.pem;
 	}
-	return {.body = std::move(pem),
-		.content_type = "application/x-pem-file",
-		.headers = {{"Content-Disposition",
-			     is_bundle ? R"(attachment; filename="neuwerk-interception-ca.crt")"
-				       : R"(attachment; filename="neuwerk-dpi-root-ca.crt")"}}};
+	return pem_download(std::move(pem),
+			    is_bundle ? "neuwerk-interception-ca.crt" : "neuwerk-dpi-root-ca.crt");
+}
+
+// Many trust stores take one certificate from a file. Each CA has its own file name, so that installing the
+// next one does not overwrite the active one.
+Response CaHandlers::download_root(std::string_view state) const
+{
+	constexpr std::size_t name_digit_count = 8;
+	if (state != "active" && state != "next" && state != "previous")
+		return api::error_response(404, "a CA is active, next or previous");
+	const auto slots = CaSlots::read(services_.store);
+	if (!slots)
+		return api::error_response(slots.error());
+	const auto &stored = state == "active" ? slots->active
+			     : state == "next" ? slots->next
+					       : slots->previous;
+	if (!stored)
+		return api::error_response(404, text("there is no ", state, " CA"));
+	const auto ca = stored->open(services_.sealing);
+	if (!ca)
+		return api::error_response(500, "the CA is unusable: " + ca.error().what);
+	const crypto::CaCertificate &root = ca->chain.back();
+	return pem_download(root.pem,
+			    text("neuwerk-ca-", root.fingerprint.substr(0, name_digit_count), ".crt"));
 }
 
 Response CaHandlers::change(state::Session &session, const std::function<Result<>(CaSlots &)> &edit) const
@@ -205,8 +233,9 @@ constexpr api::Schema status_schema{"InterceptCaStatus", R"({"type": "object", "
 "subject": {"type": "string"}, "certificate_sha256": {"type": "string", "description": "SHA-256 of the DER, in hex"},
 "not_before": {"type": "string"}, "not_after": {"type": "string"},
 "warnings": {"type": "array", "items": {"type": "string"}},
-"next": {"$ref": "#/components/schemas/InterceptCa"}, "previous": {"$ref": "#/components/schemas/InterceptCa"}
-}, "optional": ["subject", "certificate_sha256", "not_before", "not_after", "warnings", "next", "previous"]})"};
+"next": {"$ref": "#/components/schemas/InterceptCa"}, "previous": {"$ref": "#/components/schemas/InterceptCa"},
+"etag": {"type": "string", "description": "with etags=true"}
+}, "optional": ["subject", "certificate_sha256", "not_before", "not_after", "warnings", "next", "previous", "etag"]})"};
 
 constexpr api::Schema upload_schema{"InterceptCaUpload", R"({"type": "object", "properties": {
 "ca_cert_pem": {"type": "string", "description": "the CA certificate, and its issuers if it is an intermediate"},
@@ -245,6 +274,9 @@ void add_ca_reads(api::Routes &routes, const SharedHandlers &ca)
 	add("/api/v1/settings/tls-intercept-ca/bundle",
 	    pem_file("Download all CA certificates that clients should trust"),
 	    [ca](const api::Call &) { return ca->download(true); });
+	add("/api/v1/settings/tls-intercept-ca/bundle/{state}",
+	    pem_file("Download the one certificate to trust for the active, next or previous CA"),
+	    [ca](const api::Call &call) { return ca->download_root(call.parameters.at(0)); });
 }
 
 void add_ca_writes(api::Routes &routes, const SharedHandlers &ca)

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "controller/modes/raft/cluster_node.h"
 #include "controller/component/context.h"
+#include "features/sessions/affected_tokens.h"
 #include "features/sessions/unknown_subjects.h"
 #include "store/identity/token.h"
 #include "store/records/records.h"
@@ -112,6 +113,7 @@ void Sessions::add_routes(api::Routes &routes, api::Services &services)
 		return !authenticator_.admit(subject);
 	};
 	add_session_routes(routes, services.identity, authenticator_);
+	add_affected_tokens_route(routes, services);
 }
 
 void Sessions::report_delivery(api::Routes &routes)

@@ -181,23 +181,40 @@ Result<std::string> member_config(const api::Services &services, const Config &c
 		    config.dataplane.ports.empty() ? "" : gateway_defaults_lines(config, listeners.services));
 }
 
+bool is_member_address(const api::Services &services, const Links &links, const Address &address)
+{
+	if (services.cluster)
+		for (const api::ClusterNode &node :
+		     services.cluster->state().value_or(api::ClusterState()).nodes)
+			if (const auto endpoint = parse_endpoint(node.endpoint);
+			    endpoint && endpoint->address == address)
+				return true;
+	return std::ranges::any_of(links.all(), [&](const auto &link) {
+		return std::ranges::any_of(link->members(), [&](const fabric::Member &member) {
+			return member.state == fabric::MemberState::alive &&
+			       member.endpoint.address == address;
+		});
+	});
+}
+
 } // namespace
 
 void add_member_config_route(api::Routes &routes, const api::Services &services, const Config &config,
 			     const Links &links)
 {
 	const auto handle = [&services, &config, &links](const api::Call &call) {
-		const auto lines = parse_address(call.query_value("address").value_or(""))
-					   .and_then([&](const Address &address) {
-						   return member_config(services, config, links, address);
-					   });
+		const auto address = parse_address(call.query_value("address").value_or(""));
+		const auto lines = address.and_then(
+			[&](const Address &given) { return member_config(services, config, links, given); });
 		if (!lines)
 			return api::error_response(lines.error());
 		boost::json::array list;
 		std::istringstream rest(*lines);
 		for (std::string line; std::getline(rest, line);)
 			list.emplace_back(line);
-		return api::Response{.body = boost::json::serialize(boost::json::object{{"lines", list}})};
+		return api::Response{.body = boost::json::serialize(boost::json::object{
+					     {"lines", list},
+					     {"is_member", is_member_address(services, links, *address)}})};
 	};
 	routes.push_back(
 		{.method = api::Method::get,
@@ -208,7 +225,8 @@ void add_member_config_route(api::Routes &routes, const api::Services &services,
 			 {.tag = "Diagnostics",
 			  .summary = "Generate the settings for a new member with this address",
 			  .response =
-				  R"({"title": "MemberConfig", "type": "object", "properties": {"lines": {"type": "array", "items": {"type": "string"}}}})",
+				  R"({"title": "MemberConfig", "type": "object", "properties": {"lines": {"type": "array", "items": {"type": "string"}},
+"is_member": {"type": "boolean", "description": "a member has this address already"}}})",
 			  .query = {"address"}},
 		 .handle = handle});
 }

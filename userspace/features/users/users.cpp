@@ -40,6 +40,15 @@ api::Response with_warnings(api::Response response, const Result<EmittedEvent> &
 	return response;
 }
 
+// A token is refused while its role exceeds that of its service account.
+bool is_suspended(const api::Services &services, const std::string &sub, std::string_view role)
+{
+	if (!crypto::canonical_uuid(sub))
+		return false;
+	const auto account = services.identity.account(sub);
+	return account && identity::parse_role(role) > account->role;
+}
+
 api::Response list_names(const LoginRecords &logins, const state::Store &store)
 {
 	const auto all = logins.list(store, records::key::user_names);
@@ -127,7 +136,7 @@ api::Response Users::list_sessions(const api::Services &services) const
 				 .text("revoked_at")
 				 .empty();
 		if (fields.number("expires") > context_.now_ms() / 1000 && !services.is_revoked(subject) &&
-		    !is_account_token_revoked)
+		    !is_account_token_revoked && !is_suspended(services, subject.sub, fields.text("role")))
 			items.push_back({{"id", subject.token_id},
 					 {"sub", subject.sub},
 					 {"name", name_of(subject.sub)},
