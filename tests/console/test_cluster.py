@@ -80,7 +80,10 @@ class FailoverPair(unittest.TestCase):
         browser.click("End maintenance")
         pair.await_active(pair.first)
         browser.click("Add a member")
-        browser.find("input[name=address]").send_keys("10.0.0.253", Keys.ENTER)
+        for address, outcome in ("10.0.0.252", "A member has the address 10.0.0.252"), ("10.0.0.253", "Settings for the new member"):
+            browser.fill(address=address)
+            browser.click("Show settings")
+            browser.see(outcome)
         browser.see("10.0.0.253:9460", "<secrets.pair>")
         self.assertEqual(browser.errors(), [])
 

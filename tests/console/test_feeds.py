@@ -186,7 +186,7 @@ class Feeds(LiveTest):
         feed, keys = self.api("GET", f"feeds/{entry['id']}"), ("format", "interval_secs", "threat_severity")
         self.assertEqual([feed[key] for key in keys], [entry[key] for key in keys])
 
-    def test_a_file_replaces_a_feed_only_after_a_confirmation_for_that_name(self) -> None:
+    def test_a_file_adds_a_feed_but_replaces_none(self) -> None:
         browser = self.browser
         browser.go("/feeds", "No feeds")
         browser.click("Add a feed")
@@ -201,11 +201,11 @@ class Feeds(LiveTest):
             browser.fill(name=name)
             browser.click("Add", "[type=submit]")
             browser.see(f"A feed named {name} exists")
-            browser.click("Replace the definition", "label")
         self.assertEqual([feed["enforced"]["networks"] for feed in self.api("GET", "feeds")], [1, 1])
+        browser.fill(name="third")
         browser.click("Add", "[type=submit]")
-        browser.row("second", "upload", "current")
-        self.assertEqual([entry["entry"] for entry in self.api("GET", "feeds/second")["enforced"]["entries"]],
+        browser.row("third", "upload", "current")
+        self.assertEqual([entry["entry"] for entry in self.api("GET", "feeds/third")["enforced"]["entries"]],
                          ["10.8.0.0/16", "203.0.113.0/24"])
         browser.click("Upload")
         for content, outcome in ("", "the list was refused"), (addresses(7), "The new version of first is enforced"):
@@ -213,6 +213,37 @@ class Feeds(LiveTest):
             browser.click("Upload", "[type=submit]")
             browser.see(outcome)
         browser.row("first", "7")
+        browser.click("Edit")
+        browser.click("Include subdomains", "label")
+        browser.click("Save")
+        browser.see("upload its file again")
+        self.attach("".join(f"host{number}.example.com\n" for number in range(7)))
+        browser.inspect("feeds-edit-file")
+        browser.click("Save")
+        browser.see("first is saved")
+        self.assertTrue(self.api("GET", "feeds/first")["include_subdomains"])
+
+    def test_an_edit_keeps_the_other_settings_and_the_change_of_another_administrator(self) -> None:
+        browser, Publisher.content = self.browser, "malware.example.com\n"
+        self.api("PUT", "feeds/bad", {"url": f"{self.origin}/list", "headers": [f"Auth-Key: {KEY}"], "threat_severity": "high",
+                                      "interval_secs": 1234})
+        browser.go("/feeds")
+        browser.row("bad", "current")
+        browser.click("Edit")
+        browser.click("Include subdomains", "label")
+        browser.inspect("feeds-edit")
+        self.appliance.ctl("feed", "edit", "bad", "--threat", "critical")
+        browser.click("Save")
+        browser.see("bad is saved")
+        feed = browser.wait(lambda: (feed := self.api("GET", "feeds/bad"))["state"] == "current" and feed, "the new download")
+        self.assertEqual([feed[key] for key in ("include_subdomains", "threat_severity", "interval_secs")], [True, "critical", 1234])
+        self.assertIn(".malware.example.com", str(feed["enforced"]["entries"]))
+        browser.row("bad", "critical")
+        browser.click("Delete")
+        self.appliance.ctl("feed", "edit", "bad", "--without", "include-subdomains")
+        browser.click("Delete", "[type=submit]")
+        browser.see("the feed has changed since you read it")
+        self.assertIn("Changed the feed bad: threat_severity from high to critical", [each["description"] for each in self.appliance.ctl("changes")])
 
     def test_a_finding_is_silenced_and_a_read_only_user_can_change_nothing(self) -> None:
         browser = self.browser

@@ -1,6 +1,8 @@
 """Manages the interception CA in the console, and reads the denials of real intercepted requests there."""
 import contextlib
 import json
+import ssl
+import subprocess
 
 from browser import EDITOR, Browser, Keys
 from lab.appliance import eventually, main
@@ -22,6 +24,26 @@ class Interception(ServiceTest):
         self.browser.click(button)
         self.browser.click(submit or button, "[type=submit]")
 
+    def import_into_stores(self, pem):
+        """Returns what Java's store and a directory for -CApath trust afterwards. Both take one certificate from a file."""
+        (folder := self.appliance.directory / "trust").mkdir()
+        (folder / "next.crt").write_text(pem)
+        java = "-alias neuwerk-2 -keystore trust.p12 -storepass public"
+        kept = subprocess.run(f"openssl rehash . && keytool -importcert -noprompt -file next.crt {java} && keytool -exportcert -rfc {java}",
+                              shell=True, cwd=folder, check=True, capture_output=True, text=True).stdout
+        return {"cadata": kept}, {"capath": folder}
+
+    def test_a_stale_dialog_replaces_no_ca(self):
+        browser = self.browser
+        self.appliance.ctl("intercept-ca", "delete")
+        browser.go("/interception", "No interception CA")
+        browser.click("Generate a CA")
+        theirs = self.appliance.ctl("intercept-ca", "generate")
+        browser.click("Generate", "[type=submit]")
+        browser.see("the interception CA has changed since you read it")
+        browser.inspect("interception-stale")
+        self.assertEqual(self.appliance.ctl("intercept-ca", "show"), theirs)
+
     def test_a_ca_is_imported_and_rotated_and_a_read_only_user_can_only_download_it(self):
         browser = self.browser
         self.appliance.ctl("intercept-ca", "delete")
@@ -38,10 +60,18 @@ class Interception(ServiceTest):
         self.confirm("Generate the next CA", "Generate")
         browser.row("next", "Neuwerk DPI Root CA")
         browser.inspect("interception-rotation")
-        bundle = browser.evaluate("fetch(arguments[0].href).then((response) => response.text())", browser.find("a", "Download"))
-        self.assertEqual(bundle.count("BEGIN CERTIFICATE"), 2)
+        self.assertEqual(self.appliance.ctl("intercept-ca", "export")["pem"].count("BEGIN CERTIFICATE"), 2)
+        download = browser.download("Download the next CA", "neuwerk-ca-*.crt").decode()
+        self.assertEqual(download, self.appliance.ctl("intercept-ca", "export", "--only", "next")["pem"])
+        stores = self.import_into_stores(download)
         self.confirm("Activate")
         browser.row("previous", "CN=interception")
+        self.enforce(intercept("docs", request={"methods": ["GET"]}))
+        for trust in stores:
+            def passes(trust=trust):
+                with contextlib.suppress(*RESET):
+                    return request(self.enterContext(ssl.create_default_context(**trust).wrap_socket(self.dial(), server_hostname=NAME)))
+            eventually(passes, f"a client with {trust} accepts the new CA", 60)
 
         browser.log_in("reader", "readonly")
         browser.go("/interception", "CN=interception", "Download for clients")

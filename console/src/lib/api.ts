@@ -1,5 +1,5 @@
 // Sends requests to the appliance's HTTP API.
-import { user } from "./session";
+import { sessionEnd, user } from "./session";
 import { Store } from "./store";
 
 const SHORT_TIMEOUT_MS = 20_000;
@@ -51,8 +51,11 @@ export async function request(path: string, { method = "GET", body, headers, sig
 	});
 	followClock(response);
 	if (response.ok) return response;
-	if (response.status === 401) user.set(null);
 	const refusal = await response.json().catch(() => undefined);
+	if (response.status === 401) {
+		if (user.value && !path.endsWith("-login")) sessionEnd.set(refusal?.error ?? "unknown");
+		user.set(null);
+	}
 	throw new ApiError(
 		refusal?.error ?? `The appliance answered with status ${response.status}.`,
 		response.status,

@@ -4,6 +4,8 @@ import { Store } from "./store";
 
 /** The value is undefined until the appliance has answered, and null without a session. */
 export const user = new Store<AuthUser | null | undefined>(undefined);
+/** Why the appliance has refused the last session, in its words. */
+export const sessionEnd = new Store("");
 export const nodeRole = new Store<"standalone" | "member" | "data-plane" | undefined>(undefined);
 
 export const ROLE_NAMES = { monitor: "Monitor (no client data)", readonly: "Read-only", admin: "Administrator" };

@@ -1,20 +1,47 @@
 // Logs a user in with a one-time link, a single sign-on provider or a token.
 import { useLayoutEffect, useState } from "preact/hooks";
-import { post, withQuery } from "../lib/api";
+import { ApiError, post, withQuery } from "../lib/api";
 import type { AuthUser, SsoChoice } from "../lib/api_types";
 import { useGet } from "../lib/resource";
 import { navigate, useUrl } from "../lib/router";
-import { nodeRole, user } from "../lib/session";
+import { nodeRole, sessionEnd, user } from "../lib/session";
+import { useStore } from "../lib/store";
 import { Field, Form } from "../ui/form";
 import { Logo } from "../ui/icon";
 import { Notice } from "../ui/states";
+
+const REFUSALS: [RegExp, string][] = [
+	[/expired/, "The token or session has expired."],
+	[/revoked/, "The token or session has been revoked."],
+	[/user disabled/, "An administrator has ended all sessions and tokens of this user."],
+	[/account disabled/, "An administrator has disabled the service account."],
+	[/exceeds current account role/, "The token is suspended, because its service account now has a lower role."],
+	[/missing bearer token|session ended/, "It has expired, or you have logged out in another tab."],
+	[
+		/^((invalid|unknown|unsupported) jwt|jwt (missing|has too many))/,
+		"This is not a token of this appliance. Check that you copied all of it.",
+	],
+];
 
 const pageAfterLogin = () => (location.pathname === "/login" ? "/" : location.pathname + location.search);
 
 async function logIn(route: string, credentials: object) {
 	nodeRole.set(undefined); // What the console can detect depends on the user.
 	user.set(await post<AuthUser>(`auth/${route}`, credentials));
+	sessionEnd.set("");
 	navigate(pageAfterLogin(), "replaceState");
+}
+
+/** Says in a sentence why the appliance refuses a token or a session. */
+const explained = (refusal: string) =>
+	REFUSALS.find(([pattern]) => pattern.test(refusal))?.[1] ?? `The appliance says: ${refusal}.`;
+
+async function logInWithToken(written = "") {
+	try {
+		await logIn("token-login", { token: written.replace(/^Bearer\s+/i, "") });
+	} catch (error) {
+		throw error instanceof ApiError && error.status === 401 ? new Error(explained(error.message)) : error;
+	}
 }
 
 function indented(json: string) {
@@ -44,6 +71,7 @@ function useFragment() {
 export function Login() {
 	const providers = useGet<SsoChoice[]>("auth/sso/providers");
 	const { link, error, claims } = useFragment();
+	const ended = useStore(sessionEnd);
 	if (link)
 		return (
 			<main class="splash">
@@ -58,6 +86,7 @@ export function Login() {
 				{!isSecureContext && (
 					<Notice tone="bad">The console needs HTTPS. Over HTTP the browser discards the session cookie.</Notice>
 				)}
+				{ended && <Notice tone="info">Your session has ended. {explained(ended)}</Notice>}
 				{error && <Notice tone="bad">The login failed: {error}</Notice>}
 				{claims && (
 					<>
@@ -76,10 +105,7 @@ export function Login() {
 						Continue with {name}
 					</a>
 				))}
-				<Form
-					submit="Log in"
-					onSubmit={({ token }) => logIn("token-login", { token: token?.replace(/^Bearer\s+/i, "") })}
-				>
+				<Form submit="Log in" onSubmit={({ token }) => logInWithToken(token)}>
 					<Field label="API token" name="token" type="password" required />
 				</Form>
 				<p class="muted small">

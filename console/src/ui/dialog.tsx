@@ -33,19 +33,26 @@ export function Dialog({
 	);
 }
 
+type FormButtonProps = FormProps & { label?: ComponentChildren; title: string; isPrimary?: boolean };
+
 /** Shows a button that opens a form. The form closes when `onSubmit` has succeeded. */
 export function FormButton({
 	label,
 	title,
 	isPrimary,
+	onOpen,
 	onSubmit,
 	...form
-}: FormProps & { label?: ComponentChildren; title: string; isPrimary?: boolean }) {
+}: FormButtonProps & { onOpen?(): void }) {
 	const [isOpen, setOpen] = useState(false);
+	const open = () => {
+		onOpen?.();
+		setOpen(true);
+	};
 	const close = () => setOpen(false);
 	return (
 		<>
-			<button type="button" class={isPrimary ? "primary" : ""} onClick={() => setOpen(true)}>
+			<button type="button" class={isPrimary ? "primary" : ""} onClick={open}>
 				{isPrimary && <Icon name="plus" />}
 				{label ?? title}
 			</button>
@@ -53,8 +60,8 @@ export function FormButton({
 				<Dialog title={title} onClose={close}>
 					<Form
 						{...form}
-						onSubmit={async (values) => {
-							await onSubmit(values);
+						onSubmit={async (values, touched) => {
+							await onSubmit(values, touched);
 							close();
 						}}
 						actions={
@@ -67,4 +74,11 @@ export function FormButton({
 			)}
 		</>
 	);
+}
+
+/** Opens a form for a polled object. The form keeps the state that the user saw when opening it. */
+export function ObjectButton<T>({ object, form }: { object: T; form(seen: T): FormButtonProps }) {
+	const [seen, setSeen] = useState(object);
+	const { label, title } = form(object);
+	return <FormButton {...form(seen)} label={label ?? title} onOpen={() => setSeen(object)} />;
 }

@@ -1,13 +1,22 @@
 // Provides forms, fields and buttons that wait for a request and show its error.
 import type { ComponentChildren, ComponentProps } from "preact";
-import { useId, useState } from "preact/hooks";
+import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Parent } from "./layout";
 import { Notice, toast } from "./states";
 
 export type Values = Record<string, string>;
 
 export const valuesOf = (form: HTMLFormElement): Values =>
-	Object.fromEntries([...new FormData(form)].map(([name, value]) => [name, String(value).trim()]));
+	Object.fromEntries(
+		[...new FormData(form)].map(([name, value]) => [name, value instanceof File ? value.name : value.trim()]),
+	);
+
+const differingValues = (before: Values, after: Values): Values =>
+	Object.fromEntries(
+		Object.keys({ ...before, ...after })
+			.filter((name) => (before[name] ?? "") !== (after[name] ?? ""))
+			.map((name) => [name, after[name] ?? ""]),
+	);
 
 /** Ignores a second start while the first one runs, so that a double click writes once. */
 function useAction(report: (message: string) => void) {
@@ -28,7 +37,8 @@ function useAction(report: (message: string) => void) {
 export interface FormProps extends Parent {
 	submit: string;
 	isDangerous?: boolean;
-	onSubmit(values: Values): unknown;
+	/** `touched` has the fields that differ from when the form appeared. A checkbox that was cleared is empty. */
+	onSubmit(values: Values, touched: Values): unknown;
 }
 
 export function Form({
@@ -40,14 +50,19 @@ export function Form({
 }: FormProps & { actions?: ComponentChildren }) {
 	const [error, setError] = useState("");
 	const { isBusy, run } = useAction(setError);
+	const element = useRef<HTMLFormElement>(null);
+	const initial = useRef<Values>({});
+	useLayoutEffect(() => {
+		if (element.current) initial.current = valuesOf(element.current);
+	}, []);
 	const send = (event: Event) => {
 		event.preventDefault();
 		const values = valuesOf(event.currentTarget as HTMLFormElement);
 		setError("");
-		run(() => onSubmit(values));
+		run(() => onSubmit(values, differingValues(initial.current, values)));
 	};
 	return (
-		<form class="stack" onSubmit={send}>
+		<form ref={element} class="stack" onSubmit={send}>
 			{children}
 			{error && <Notice tone="bad">{error}</Notice>}
 			<div class="row end">
@@ -92,10 +107,19 @@ export function Field({ label, hint, ...input }: { label: string; hint?: string 
 }
 
 /** The values of a form are texts, so the file goes to `onChange`. */
-export function FileField({ onChange, ...field }: { label: string; name: string; onChange(file?: File): void }) {
+export function FileField({
+	onChange,
+	...field
+}: {
+	label: string;
+	name: string;
+	hint?: string;
+	required?: boolean;
+	onChange(file?: File): void;
+}) {
 	const report = (event: Event) => onChange((event.currentTarget as HTMLInputElement).files?.[0]);
 	// Choosing the same path again counts as cancelling, although the content can be new.
-	return <Field {...field} type="file" required onChange={report} onCancel={report} />;
+	return <Field required {...field} type="file" onChange={report} onCancel={report} />;
 }
 
 export function Lines({ label, hint, ...area }: { label: string; hint: string } & ComponentProps<"textarea">) {

@@ -1,70 +1,25 @@
-// Lists, creates, edits and disables service accounts.
+// Lists the service accounts.
 import { useState } from "preact/hooks";
-import { write } from "../../lib/api";
 import type { ServiceAccount } from "../../lib/api_types";
 import { useGet } from "../../lib/resource";
 import { isAdmin, ROLE_NAMES } from "../../lib/session";
-import { FormButton } from "../../ui/dialog";
-import { Checkbox, Field, Select } from "../../ui/form";
+import { withTags } from "../../lib/stale_writes";
 import { Badge, Page, Time } from "../../ui/layout";
-import { Empty, Loaded, toastWarnings } from "../../ui/states";
+import { Empty, Loaded } from "../../ui/states";
 import { Table } from "../../ui/table";
 import { UserName } from "../../ui/user_name";
+import { ACCOUNTS_PATH, AccountActions, NewAccount } from "./account_forms";
 import { Sessions } from "./sessions";
 import { TokenPanel } from "./tokens";
 
-const AccountFields = ({ account }: { account?: ServiceAccount }) => (
-	<>
-		<Field label="Name" name="name" defaultValue={account?.name} required />
-		<Field label="Description" name="description" defaultValue={account?.description ?? ""} />
-		<Select label="Role" name="role" options={ROLE_NAMES} initial={account?.role ?? "monitor"} />
-	</>
-);
-
-function AccountActions({ account }: { account: ServiceAccount }) {
-	const path = `service-accounts/${account.id}`;
-	return (
-		<>
-			<FormButton
-				label="Edit"
-				title={`Edit ${account.name}`}
-				submit="Save"
-				onSubmit={(values) => write("PUT", path, values)}
-			>
-				<AccountFields account={account} />
-			</FormButton>
-			<FormButton
-				label="Disable"
-				title={`Disable ${account.name}`}
-				submit="Disable"
-				isDangerous
-				onSubmit={async ({ created }) => toastWarnings(await write("DELETE", `${path}?revoke_created=${!!created}`))}
-			>
-				<p>This revokes all tokens of the account. It cannot be undone.</p>
-				<Checkbox name="created">Also revoke the tokens that were created with them</Checkbox>
-			</FormButton>
-		</>
-	);
-}
-
 export function Accounts() {
-	const accounts = useGet<ServiceAccount[]>("service-accounts", 15_000);
+	const accounts = useGet<ServiceAccount[]>(withTags(ACCOUNTS_PATH), 15_000);
 	const [opened, setOpened] = useState<ServiceAccount>();
-	const create = (
-		<FormButton
-			title="New account"
-			isPrimary
-			submit="Create"
-			onSubmit={(values) => write("POST", "service-accounts", values)}
-		>
-			<AccountFields />
-		</FormButton>
-	);
 	return (
 		<Page
 			title="Accounts and tokens"
 			note="Service accounts give programs access to the API."
-			actions={isAdmin() && create}
+			actions={isAdmin() && <NewAccount />}
 		>
 			<div class="card">
 				<Loaded resource={accounts}>

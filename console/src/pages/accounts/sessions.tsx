@@ -8,6 +8,7 @@ import { Checkbox, type Values } from "../../ui/form";
 import { Card, Time } from "../../ui/layout";
 import { Empty, Loaded, toast, toastWarnings } from "../../ui/states";
 import { Table } from "../../ui/table";
+import { CreatedTokens, tokenNames, useAffectedTokens } from "./affected_tokens";
 
 async function end({ id, sub }: Session, { all, keep }: Values) {
 	if (!all) return toastWarnings(await write("DELETE", `auth/sessions/${id}`));
@@ -18,6 +19,29 @@ async function end({ id, sub }: Session, { all, keep }: Values) {
 	if (lines.length) toast(lines.join("\n"), "warn");
 }
 
+function EndEffect({ session }: { session: Session }) {
+	const affected = useAffectedTokens(session.sub);
+	const own = affected.data?.own ?? [];
+	return (
+		<>
+			<p>
+				{session.method === "token"
+					? `This revokes the token ${own.find(({ id }) => id === session.id)?.name ?? "of this login"}, also for programs that use it.`
+					: "The user has to log in again."}
+			</p>
+			<Checkbox name="all">End all sessions of this user</Checkbox>
+			<p class="muted small">
+				{own.length
+					? `That revokes the account's ${tokenNames(own)}.`
+					: "That revokes every token that has been issued to this user, also for the API."}{" "}
+				It also revokes the tokens that the user has created:
+			</p>
+			<CreatedTokens affected={affected} />
+			<Checkbox name="keep">Keep the tokens that the user has created</Checkbox>
+		</>
+	);
+}
+
 const endButton = (session: Session) => (
 	<FormButton
 		label="End"
@@ -26,14 +50,7 @@ const endButton = (session: Session) => (
 		isDangerous
 		onSubmit={(values) => end(session, values)}
 	>
-		<p>
-			{session.method === "token"
-				? "This revokes the token, also for programs that use it."
-				: "The user has to log in again."}
-		</p>
-		<Checkbox name="all">End all sessions of this user</Checkbox>
-		<p class="muted small">That also revokes the service account tokens that the user has created.</p>
-		<Checkbox name="keep">Keep those tokens</Checkbox>
+		<EndEffect session={session} />
 	</FormButton>
 );
 

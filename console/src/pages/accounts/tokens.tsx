@@ -9,20 +9,37 @@ import { ActionButton, Checkbox, Field, Select, type Values } from "../../ui/for
 import { Badge, Time } from "../../ui/layout";
 import { Empty, Loaded, Notice, toastWarnings } from "../../ui/states";
 import { Table } from "../../ui/table";
+import { CreatedTokens, useAffectedTokens } from "./affected_tokens";
 
 const LIFETIMES = { "1d": "1 day", "30d": "30 days", "90d": "90 days", "365d": "1 year", "": "Unlimited" };
+const STATUS_TONES = { active: "good", suspended: "warn", expired: undefined, revoked: undefined } as const;
 
-const statusOf = ({ status, expires_at }: ServiceAccountToken) =>
-	status === "active" && expires_at && Date.parse(expires_at) < nowMs() ? "expired" : status;
+export const statusOf = ({ status, expires_at }: ServiceAccountToken) =>
+	status !== "revoked" && expires_at && Date.parse(expires_at) < nowMs() ? "expired" : status;
 
-const rolesUpTo = (highest: string): Values =>
+export const rolesUpTo = (highest: string): Values =>
 	Object.fromEntries(Object.entries(ROLE_NAMES).slice(0, Object.keys(ROLE_NAMES).indexOf(highest) + 1));
 
-function NewSecret({ secret }: { secret: string }) {
+const statusCell = (token: ServiceAccountToken) => (
+	<>
+		<Badge tone={STATUS_TONES[statusOf(token)]}>{statusOf(token)}</Badge>
+		{statusOf(token) === "suspended" && <p class="muted small">Refused while its role exceeds that of the account</p>}
+	</>
+);
+
+const RevokeEffect = ({ token }: { token: ServiceAccountToken }) => (
+	<>
+		<p>Programs that use this token lose their access immediately.</p>
+		<Checkbox name="created">Also revoke the tokens that were created with it</Checkbox>
+		<CreatedTokens affected={useAffectedTokens(token.service_account_id, token.id)} />
+	</>
+);
+
+function NewSecret({ secret, onClose }: { secret: string; onClose(): void }) {
 	const [isCopied, setCopied] = useState(false);
 	const copy = () => navigator.clipboard.writeText(secret).then(() => setCopied(true));
 	return (
-		<>
+		<Dialog title="The new token" onClose={onClose}>
 			<Notice
 				tone="good"
 				actions={isSecureContext && <ActionButton action={copy}>{isCopied ? "Copied" : "Copy"}</ActionButton>}
@@ -30,7 +47,7 @@ function NewSecret({ secret }: { secret: string }) {
 				Copy the token now. It is shown only once.
 			</Notice>
 			<pre>{secret}</pre>
-		</>
+		</Dialog>
 	);
 }
 
@@ -43,7 +60,7 @@ export function TokenPanel({ account, onClose }: { account: ServiceAccount; onCl
 		setSecret((await response.json()).token);
 	};
 	const revokeButton = (token: ServiceAccountToken) =>
-		statusOf(token) === "active" && (
+		["active", "suspended"].includes(statusOf(token)) && (
 			<FormButton
 				label="Revoke"
 				title={`Revoke ${token.name ?? "the token"}`}
@@ -53,13 +70,12 @@ export function TokenPanel({ account, onClose }: { account: ServiceAccount; onCl
 					toastWarnings(await write("DELETE", `${path}/${token.id}?revoke_created=${!!created}`))
 				}
 			>
-				<p>Programs that use this token lose their access immediately.</p>
-				<Checkbox name="created">Also revoke the tokens that were created with it</Checkbox>
+				<RevokeEffect token={token} />
 			</FormButton>
 		);
 	return (
 		<Dialog title={`Tokens of ${account.name}`} isPanel onClose={onClose}>
-			{secret && <NewSecret key={secret} secret={secret} />}
+			{secret && <NewSecret key={secret} secret={secret} onClose={() => setSecret("")} />}
 			<Loaded resource={tokens}>
 				{(rows) => (
 					<Table
@@ -70,9 +86,7 @@ export function TokenPanel({ account, onClose }: { account: ServiceAccount; onCl
 						columns={{
 							Name: (token) => token.name,
 							Role: (token) => ROLE_NAMES[token.role],
-							Status: (token) => (
-								<Badge tone={statusOf(token) === "active" ? "good" : undefined}>{statusOf(token)}</Badge>
-							),
+							Status: statusCell,
 							Expires: (token) => <Time at={token.expires_at} />,
 							"Last used": (token) => <Time at={token.last_used_at} />,
 						}}

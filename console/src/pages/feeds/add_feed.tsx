@@ -1,10 +1,10 @@
-// Previews and stores a new feed. It replaces a feed of the same name only after a confirmation.
+// Previews and stores a new feed.
 import { useEffect, useRef, useState } from "preact/hooks";
 import { get, post, write } from "../../lib/api";
 import type { CatalogueEntry, Feed, FeedVersion } from "../../lib/api_types";
 import { useLoad } from "../../lib/resource";
 import { Dialog } from "../../ui/dialog";
-import { Checkbox, Form, type Values, valuesOf } from "../../ui/form";
+import { Form, type Values, valuesOf } from "../../ui/form";
 import { Loaded, toast } from "../../ui/states";
 import { Licence } from "./catalogue";
 import { apiPathOf } from "./feed";
@@ -32,25 +32,20 @@ function Preview({ values, file }: { values: Values; file?: File }) {
 export function AddFeed({ entry, onClose }: { entry?: CatalogueEntry; onClose(): void }) {
 	const [file, setFile] = useState<File>();
 	const [previewed, setPreviewed] = useState<Values>();
-	const [takenName, setTakenName] = useState("");
 	const add = async (values: Values) => {
-		const { name = "", replace } = values;
+		const { name = "" } = values;
 		const request = await requestOf(values, file);
 		// The page's list can be out of date.
-		const exists = (await get<Feed[]>("feeds")).some((feed) => feed.name === name);
-		if (exists && !(replace && name === takenName)) {
-			setTakenName(name);
-			throw new Error(`A feed named ${name} exists. Choose another name, or confirm that you replace it.`);
-		}
-		const { held }: Feed = await (await write("PUT", `${apiPathOf(name)}?replace=${exists}`, request)).json();
-		toast(`${name} is stored.${held ? " A new version awaits approval." : ""}`, held ? "warn" : "good");
+		if ((await get<Feed[]>("feeds")).some((feed) => feed.name === name))
+			throw new Error(`A feed named ${name} exists. Choose another name, or close this form and edit that feed.`);
+		await write("PUT", `${apiPathOf(name)}?replace=false`, request);
+		toast(`${name} is stored.`);
 		onClose();
 	};
 	const forgetOutdated = ({ target, type }: Event) => {
 		const { name } = target as HTMLInputElement;
 		// Rendering between the two events of a select element would undo the choice.
 		if ((type === "change") !== target instanceof HTMLSelectElement) return;
-		if (name === "name") setTakenName("");
 		if (!NOT_PREVIEWED.includes(name)) setPreviewed(undefined);
 	};
 	const previewButton = (
@@ -74,7 +69,6 @@ export function AddFeed({ entry, onClose }: { entry?: CatalogueEntry; onClose():
 				<div class="stack" onInput={forgetOutdated} onChange={forgetOutdated}>
 					<FeedFields entry={entry} onFile={setFile} />
 				</div>
-				{takenName && <Checkbox name="replace">Replace the definition and the entries of {takenName}</Checkbox>}
 			</Form>
 			{previewed && <Preview values={previewed} file={file} />}
 		</Dialog>

@@ -1,10 +1,12 @@
-// Refreshes, approves and deletes a feed.
+// Refreshes, edits, approves and deletes a feed.
 import { useState } from "preact/hooks";
 import { write } from "../../lib/api";
 import type { Feed } from "../../lib/api_types";
-import { FormButton } from "../../ui/dialog";
+import { writeIfUnchanged } from "../../lib/stale_writes";
+import { FormButton, ObjectButton } from "../../ui/dialog";
 import { ActionButton, FileField } from "../../ui/form";
 import { toast } from "../../ui/states";
+import { EditFeed } from "./edit_feed";
 import { apiPathOf, base64Of, isUploaded } from "./feed";
 
 function UploadButton({ name }: { name: string }) {
@@ -34,18 +36,23 @@ export const FeedActions = ({ feed }: { feed: Feed }) => (
 		) : (
 			<ActionButton action={() => refresh(feed.name)}>Refresh</ActionButton>
 		)}
-		<FormButton
-			label="Delete"
-			title={`Delete ${feed.name}`}
-			submit="Delete"
-			isDangerous
-			onSubmit={() => write("DELETE", apiPathOf(feed.name))}
-		>
-			<p>
-				This deletes the definition of the feed and its entries.
-				{feed.threat_severity !== "none" && " They will no longer be reported or denied as threats."}
-			</p>
-		</FormButton>
+		<EditFeed feed={feed} />
+		<ObjectButton
+			object={feed}
+			form={(seen) => ({
+				label: "Delete",
+				title: `Delete ${seen.name}`,
+				submit: "Delete",
+				isDangerous: true,
+				onSubmit: () => writeIfUnchanged(seen, "DELETE", apiPathOf(seen.name)),
+				children: (
+					<p>
+						This deletes the definition of the feed and its entries.
+						{seen.threat_severity !== "none" && " They will no longer be reported or denied as threats."}
+					</p>
+				),
+			})}
+		/>
 	</>
 );
 

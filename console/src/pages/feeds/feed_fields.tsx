@@ -1,9 +1,10 @@
 // Provides the fields that define a feed, and turns their values into a request.
 import { useState } from "preact/hooks";
-import type { CatalogueEntry } from "../../lib/api_types";
+import type { CatalogueEntry, Feed } from "../../lib/api_types";
+import { duration } from "../../lib/format";
 import { Checkbox, Field, FileField, Lines, Select, type Values } from "../../ui/form";
 import { SEVERITIES } from "../threats/severity";
-import { base64Of } from "./feed";
+import { base64Of, isUploaded } from "./feed";
 
 const FORMATS = {
 	"": "Recognise it",
@@ -14,6 +15,11 @@ const FORMATS = {
 	),
 };
 const INTERVALS_S = { 300: "5 minutes", 900: "15 minutes", 3600: "1 hour", 21600: "6 hours", 86400: "1 day" };
+const SWITCHES = {
+	include_subdomains: "Include subdomains: each listed name means its whole domain",
+	keep_reserved: "Keep private, reserved and never-blocked networks",
+	use_url_hosts: "Let rules match the hosts of listed URLs, which may serve others too",
+};
 
 const linesOf = (text = "") =>
 	text
@@ -33,64 +39,124 @@ export const requestOf = async (values: Values, file?: File) => ({
 	threat_severity: values.severity || undefined,
 });
 
-const UrlFields = ({ entry }: { entry?: CatalogueEntry }) => (
-	<>
-		<Field
-			label="URL"
-			name="url"
-			type="url"
-			defaultValue={entry?.url}
-			placeholder="https://lists.example.com/blocked.txt"
-			required
-			hint="The appliance shows only its scheme and host later, because a URL can contain a key."
-		/>
-		<div class="grid pair">
-			<Lines label="Request headers" name="headers" placeholder="Name: value" hint="Optional, one on each line." />
-			<Select
-				label="Download every"
-				name="interval"
-				options={INTERVALS_S}
-				initial={String(entry?.interval_secs ?? 3600)}
-			/>
-		</div>
-	</>
-);
+/** Returns the request for the touched fields of a stored feed. */
+export async function changesOf(touched: Values, file?: File) {
+	const changes: Record<string, unknown> = {};
+	if (touched.source === "file" || touched.no_headers) changes.headers = [];
+	if (touched.source === "file") changes.url = "";
+	if (touched.url) changes.url = touched.url;
+	if (touched.headers) changes.headers = linesOf(touched.headers);
+	if (touched.interval) changes.interval_secs = Number(touched.interval);
+	if (touched.severity) changes.threat_severity = touched.severity;
+	if (touched.file) changes.content_base64 = await base64Of(file);
+	if ("format" in touched) changes.format = touched.format || "auto";
+	if ("select" in touched) changes.select = linesOf(touched.select);
+	for (const name of Object.keys(SWITCHES)) if (name in touched) changes[name] = Boolean(touched[name]);
+	return changes;
+}
 
-/** An entry of the catalogue gives the first values. */
-export function FeedFields({ entry, onFile }: { entry?: CatalogueEntry; onFile(file?: File): void }) {
-	const [source, setSource] = useState("url");
+/** A catalogue entry gives the first values of a new feed. */
+interface Origin {
+	entry?: CatalogueEntry;
+	feed?: Feed;
+}
+
+function UrlFields({ entry, feed }: Origin) {
+	const hasUrl = feed && !isUploaded(feed);
+	const intervalS = (feed ?? entry)?.interval_secs ?? 3600;
+	return (
+		<>
+			<Field
+				label="URL"
+				name="url"
+				type="url"
+				defaultValue={entry?.url}
+				placeholder={hasUrl ? `unchanged, at ${feed.source}` : "https://lists.example.com/blocked.txt"}
+				required={!hasUrl}
+				hint="The appliance shows only its scheme and host later, because a URL can contain a key."
+			/>
+			<div class="grid pair">
+				<Lines
+					label="Request headers"
+					name="headers"
+					placeholder={hasUrl ? "unchanged" : "Name: value"}
+					hint={hasUrl ? "One on each line. They replace the stored ones." : "Optional, one on each line."}
+				/>
+				<Select
+					label="Download every"
+					name="interval"
+					options={{ [intervalS]: duration(intervalS), ...INTERVALS_S }}
+					initial={String(intervalS)}
+				/>
+			</div>
+			{hasUrl && <Checkbox name="no_headers">Remove the stored request headers</Checkbox>}
+		</>
+	);
+}
+
+export function FeedFields({ entry, feed, onFile }: Origin & { onFile(file?: File): void }) {
+	const hasFile = feed && isUploaded(feed);
+	const [source, setSource] = useState(hasFile ? "file" : "url");
+	const stored = feed ?? entry;
 	return (
 		<>
 			<div class="grid pair">
-				<Field
-					label="Name"
-					name="name"
-					defaultValue={entry?.id}
-					pattern="[a-z0-9][a-z0-9._\-]*"
-					maxLength={40}
-					required
-					hint="Lower-case letters, digits, dots, hyphens and underscores."
+				{!feed && (
+					<Field
+						label="Name"
+						name="name"
+						defaultValue={entry?.id}
+						pattern="[a-z0-9][a-z0-9._\-]*"
+						maxLength={40}
+						required
+						hint="Lower-case letters, digits, dots, hyphens and underscores."
+					/>
+				)}
+				<Select
+					label="Source"
+					name="source"
+					options={{ url: "URL", file: "File" }}
+					initial={source}
+					onChange={setSource}
 				/>
-				<Select label="Source" name="source" options={{ url: "URL", file: "File" }} onChange={setSource} />
 			</div>
-			{source === "url" ? <UrlFields entry={entry} /> : <FileField label="File" name="file" onChange={onFile} />}
+			{source === "url" ? (
+				<UrlFields entry={entry} feed={feed} />
+			) : (
+				<FileField
+					label="File"
+					name="file"
+					required={!hasFile}
+					hint={hasFile ? "Only a change of the threat severity needs no file." : undefined}
+					onChange={onFile}
+				/>
+			)}
 			<div class="grid pair">
-				<Lines label="Selection" name="select" placeholder="service=S3" hint="Optional, one KEY=VALUE on each line." />
-				<Select label="Format" name="format" options={FORMATS} initial={entry?.format} />
+				<Lines
+					label="Selection"
+					name="select"
+					defaultValue={feed?.select.join("\n")}
+					placeholder="service=S3"
+					hint="Optional, one KEY=VALUE on each line."
+				/>
+				<Select label="Format" name="format" options={FORMATS} initial={stored?.format} />
 			</div>
 			<div class="stack tight">
 				<Select
 					label="Threat severity"
 					name="severity"
-					options={{ "": "Default", none: "None", ...SEVERITIES }}
-					initial={entry?.threat_severity}
+					options={{ ...(!feed && { "": "Default" }), none: "None", ...SEVERITIES }}
+					initial={stored?.threat_severity}
 				/>
 				<p class="muted small">
-					A severity makes this a threat feed. By default only the names threatfox, urlhaus and spamhaus_drop have one.
+					A severity makes this a threat feed.
+					{!feed && " By default only the names threatfox, urlhaus and spamhaus_drop have one."}
 				</p>
-				<Checkbox name="include_subdomains">Include subdomains: each listed name means its whole domain</Checkbox>
-				<Checkbox name="keep_reserved">Keep private, reserved and never-blocked networks</Checkbox>
-				<Checkbox name="use_url_hosts">Let rules match the hosts of listed URLs, which may serve others too</Checkbox>
+				{Object.entries(SWITCHES).map(([name, label]) => (
+					<Checkbox key={name} name={name} initial={feed?.[name as keyof typeof SWITCHES]}>
+						{label}
+					</Checkbox>
+				))}
 			</div>
 		</>
 	);

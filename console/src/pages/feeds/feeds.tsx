@@ -6,6 +6,7 @@ import { capitalised, duration, exact } from "../../lib/format";
 import { useGet } from "../../lib/resource";
 import { setParameters, useParameter } from "../../lib/router";
 import { mayWritePolicy } from "../../lib/session";
+import { withTags } from "../../lib/stale_writes";
 import { Icon } from "../../ui/icon";
 import { Badge, Page } from "../../ui/layout";
 import { Empty, Loaded, Notice } from "../../ui/states";
@@ -44,7 +45,7 @@ const COLUMNS: Record<string, (feed: Feed) => ComponentChildren> = {
 };
 
 export function Feeds() {
-	const feeds = useGet<Feed[]>("feeds", FEEDS_REFRESH_MS);
+	const feeds = useGet<Feed[]>(withTags("feeds"), FEEDS_REFRESH_MS);
 	const [dialog, setDialog] = useState<"catalogue" | { entry?: CatalogueEntry }>();
 	const close = () => setDialog(undefined);
 	const opened = useParameter("name");

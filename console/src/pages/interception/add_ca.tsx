@@ -1,7 +1,9 @@
 // Generates or imports the first interception CA, or the next one of a rotation.
 import { useId, useRef } from "preact/hooks";
-import { write } from "../../lib/api";
-import { FormButton } from "../../ui/dialog";
+import type { InterceptCaStatus } from "../../lib/api_types";
+import { writeIfUnchanged } from "../../lib/stale_writes";
+import { ObjectButton } from "../../ui/dialog";
+import type { Values } from "../../ui/form";
 
 export const CA_PATH = "settings/tls-intercept-ca";
 
@@ -35,26 +37,47 @@ function PemField({ label, name }: { label: string; name: string }) {
 	);
 }
 
-export function AddCa({ isNext }: { isNext: boolean }) {
-	const path = isNext ? `${CA_PATH}/next` : CA_PATH;
-	const what = isNext ? "the next CA" : "a CA";
-	const effect = isNext && <p>This starts a rotation. The active CA keeps signing until you activate the next one.</p>;
-	return (
-		<>
-			<FormButton title={`Import ${what}`} submit="Import" onSubmit={(values) => write("PUT", path, values)}>
+const slotOf = ({ configured }: InterceptCaStatus) => ({
+	path: configured ? `${CA_PATH}/next` : CA_PATH,
+	what: configured ? "the next CA" : "a CA",
+	effect: configured && <p>This starts a rotation. The active CA keeps signing until you activate the next one.</p>,
+});
+
+function importForm(seen: InterceptCaStatus) {
+	const { path, what, effect } = slotOf(seen);
+	return {
+		title: `Import ${what}`,
+		submit: "Import",
+		onSubmit: (values: Values) => writeIfUnchanged(seen, "PUT", path, values),
+		children: (
+			<>
 				{effect}
 				<PemField label="Certificate and its issuers" name="ca_cert_pem" />
 				<PemField label="Unencrypted private key" name="ca_key_pem" />
-			</FormButton>
-			<FormButton
-				title={`Generate ${what}`}
-				isPrimary
-				submit="Generate"
-				onSubmit={() => write("POST", `${path}/generate`)}
-			>
+			</>
+		),
+	};
+}
+
+function generateForm(seen: InterceptCaStatus) {
+	const { path, what, effect } = slotOf(seen);
+	return {
+		title: `Generate ${what}`,
+		isPrimary: true,
+		submit: "Generate",
+		onSubmit: () => writeIfUnchanged(seen, "POST", `${path}/generate`),
+		children: (
+			<>
 				<p>The appliance generates a root CA that is valid for ten years.</p>
 				{effect}
-			</FormButton>
-		</>
-	);
+			</>
+		),
+	};
 }
+
+export const AddCa = ({ status }: { status: InterceptCaStatus }) => (
+	<>
+		<ObjectButton object={status} form={importForm} />
+		<ObjectButton object={status} form={generateForm} />
+	</>
+);

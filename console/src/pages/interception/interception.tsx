@@ -1,11 +1,12 @@
 // Shows the state of the proxy and of the interception CA, and guides through a rotation.
-import { nowMs, write } from "../../lib/api";
+import { nowMs } from "../../lib/api";
 import type { InterceptCa, InterceptCaStatus, NodeStatus } from "../../lib/api_types";
 import { capitalised } from "../../lib/format";
 import { useGet } from "../../lib/resource";
 import { mayWritePolicy, nodeRole } from "../../lib/session";
+import { withTags, writeIfUnchanged } from "../../lib/stale_writes";
 import { useStore } from "../../lib/store";
-import { FormButton } from "../../ui/dialog";
+import { ObjectButton } from "../../ui/dialog";
 import { Badge, Card, Page, Properties, Time } from "../../ui/layout";
 import { Empty, Loaded, Notice, Warnings } from "../../ui/states";
 import { Table } from "../../ui/table";
@@ -33,22 +34,27 @@ const STEPS_BY_STATE = {
 	previous: ["Roll back", "Retire"],
 } as const;
 
-const stepButtons = ({ state }: CaRow) =>
+const stepButtons = (status: InterceptCaStatus, { state }: CaRow) =>
 	STEPS_BY_STATE[state].map((step) => {
 		const [method, suffix, effect] = STEPS[step];
 		return (
-			<FormButton
+			<ObjectButton
 				key={step}
-				label={step}
-				title={`${step}: ${state} CA`}
-				submit={step}
-				isDangerous={method === "DELETE"}
-				onSubmit={() => write(method, suffix ? `${CA_PATH}/${suffix}` : CA_PATH)}
-			>
-				<p>{effect}</p>
-			</FormButton>
+				object={status}
+				form={(seen) => ({
+					label: step,
+					title: `${step}: ${state} CA`,
+					submit: step,
+					isDangerous: method === "DELETE",
+					onSubmit: () => writeIfUnchanged(seen, method, suffix ? `${CA_PATH}/${suffix}` : CA_PATH),
+					children: <p>{effect}</p>,
+				})}
+			/>
 		);
 	});
+
+/** The file has one certificate, because many trust stores ignore a second one. */
+const downloadUrl = (state: string) => `/api/v1/${CA_PATH}/bundle/${state}`;
 
 function rowsOf(status: InterceptCaStatus) {
 	const all = { active: status.configured ? status : undefined, next: status.next, previous: status.previous };
@@ -64,7 +70,12 @@ const stateBadge = ({ state, not_after }: CaRow) =>
 
 const caTable = (status: InterceptCaStatus) => (
 	<>
-		{status.next && <Notice tone="info">Install the downloaded file on all clients. Then activate the next CA.</Notice>}
+		{status.next && (
+			<Notice tone="info">
+				Download the next CA, and add it to all clients beside the active one. In a store with aliases, such as Java's,
+				give it a new alias. Then activate the next CA.
+			</Notice>
+		)}
 		{status.previous && <Notice tone="info">The new CA signs. When all clients work, retire the previous CA.</Notice>}
 		<Warnings
 			texts={rowsOf(status).flatMap(({ state, warnings = [] }) =>
@@ -75,15 +86,23 @@ const caTable = (status: InterceptCaStatus) => (
 			label="Certificate authorities"
 			rows={rowsOf(status)}
 			rowKey={(ca) => ca.state}
-			actions={mayWritePolicy() && stepButtons}
+			actions={mayWritePolicy() && ((ca) => stepButtons(status, ca))}
 			columns={{
 				State: stateBadge,
-				Certificate: ({ subject, certificate_sha256 }) => (
+				Certificate: ({ state, subject, certificate_sha256 }) => (
 					<>
 						<strong>{subject ?? "Unreadable"}</strong>
 						<p class="muted small">
 							SHA-256 <code class="fingerprint">{certificate_sha256}</code>
 						</p>
+						<a
+							class="small"
+							href={downloadUrl(state)}
+							download
+							aria-label={`Download the certificate of the ${state} CA`}
+						>
+							Download
+						</a>
 					</>
 				),
 				Expires: ({ not_after }) => <Time at={not_after} absent="unknown" />,
@@ -98,16 +117,16 @@ const caTable = (status: InterceptCaStatus) => (
 );
 
 function Authorities() {
-	const status = useGet<InterceptCaStatus>(CA_PATH, REFRESH_MS);
+	const status = useGet<InterceptCaStatus>(withTags(CA_PATH), REFRESH_MS);
 	const { data } = status;
 	const actions = data && (
 		<>
 			{data.configured && (
-				<a class="button" href={`/api/v1/${CA_PATH}/bundle`} download>
-					Download for clients
+				<a class="button" href={downloadUrl(data.next ? "next" : "active")} download>
+					{data.next ? "Download the next CA" : "Download for clients"}
 				</a>
 			)}
-			{mayWritePolicy() && !data.next && !data.previous && <AddCa isNext={data.configured} />}
+			{mayWritePolicy() && !data.next && !data.previous && <AddCa status={data} />}
 		</>
 	);
 	return (

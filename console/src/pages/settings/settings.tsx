@@ -1,10 +1,11 @@
 // Shows the settings that the API can change, and the state of this node.
-import { write } from "../../lib/api";
+import { nowMs, write } from "../../lib/api";
 import type { NodeStatus, PerformanceMode } from "../../lib/api_types";
 import { identifierAsWords } from "../../lib/format";
 import { useGet } from "../../lib/resource";
 import { isAdmin } from "../../lib/session";
-import { FormButton } from "../../ui/dialog";
+import { type Tagged, withTags, writeIfUnchanged } from "../../lib/stale_writes";
+import { ObjectButton } from "../../ui/dialog";
 import { ActionButton, Select, type Values } from "../../ui/form";
 import { Badge, Card, Page, Properties, Time } from "../../ui/layout";
 import { Loaded } from "../../ui/states";
@@ -34,29 +35,48 @@ function Recording() {
 	);
 }
 
-function LogSetting({ name, options }: { name: string; options: Values }) {
+type LogChoice = Tagged & Record<string, string | null>;
+
+/** A choice that is set keeps its end, unless the user selects another duration. */
+function logForm(name: string, options: Values, seen: LogChoice) {
 	const path = `settings/log-${name}`;
-	const save = ({ value, ttl }: Values) =>
-		value ? write("PUT", path, { [name]: value, ttl_secs: Number(ttl) || null }) : write("DELETE", path);
+	const { [name]: value, expires_at } = seen;
+	const leftS = () => Math.max(1, Math.round((Date.parse(expires_at ?? "") - nowMs()) / 1000));
+	const durations = expires_at ? { ...DURATIONS_S, keep: "Keep the current end" } : DURATIONS_S;
+	return {
+		title: `Change ${name}`,
+		submit: "Save",
+		onSubmit: ({ value, ttl }: Values) =>
+			value
+				? writeIfUnchanged(seen, "PUT", path, {
+						[name]: value,
+						ttl_secs: ttl === "keep" ? leftS() : Number(ttl) || null,
+					})
+				: writeIfUnchanged(seen, "DELETE", path),
+		children: (
+			<>
+				<Select label={`Log ${name}`} name="value" options={{ "": FROM_FILE, ...options }} initial={value} />
+				<Select label="Duration" name="ttl" options={durations} initial={value && (expires_at ? "keep" : "")} />
+			</>
+		),
+	};
+}
+
+function LogSetting({ name, options }: { name: string; options: Values }) {
 	return (
 		<Card title={`Log ${name}`} note="A change applies to every member.">
-			<Loaded resource={useGet<Record<string, string | null>>(path, REFRESH_MS)}>
-				{({ [name]: value, expires_at }) => (
+			<Loaded resource={useGet<LogChoice>(withTags(`settings/log-${name}`), REFRESH_MS)}>
+				{(choice) => (
 					<div class="row spread">
 						<span>
-							{options[value ?? ""] ?? FROM_FILE}
-							{expires_at && (
+							{options[choice[name] ?? ""] ?? FROM_FILE}
+							{choice.expires_at && (
 								<>
-									, ends <Time at={expires_at} />
+									, ends <Time at={choice.expires_at} />
 								</>
 							)}
 						</span>
-						{isAdmin() && (
-							<FormButton title={`Change ${name}`} submit="Save" onSubmit={save}>
-								<Select label={`Log ${name}`} name="value" options={{ "": FROM_FILE, ...options }} initial={value} />
-								<Select label="Duration" name="ttl" options={DURATIONS_S} />
-							</FormButton>
-						)}
+						{isAdmin() && <ObjectButton object={choice} form={(seen) => logForm(name, options, seen)} />}
 					</div>
 				)}
 			</Loaded>

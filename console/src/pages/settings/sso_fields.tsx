@@ -36,16 +36,18 @@ const SECRET_METHODS = {
 const storedValue = (provider: SsoProvider | undefined, name: string) => provider?.[name as keyof SsoProvider];
 const textOf = (value: unknown) => (Array.isArray(value) ? value.join(", ") : String(value ?? ""));
 
-/** Returns only what the user changed, so that the other fields keep their stored value or their default. */
-export function changesOf({ others, ...values }: Values, provider?: SsoProvider) {
+/** Converts the given fields only, so that the others keep their stored value or their default. */
+export function changesOf({ others, ...values }: Values) {
 	const changes: Record<string, unknown> = {};
 	for (const [name, text] of Object.entries(values)) {
-		if (text === textOf(storedValue(provider, name))) continue;
+		if (name === "enabled" || name in SWITCHES) {
+			changes[name] = Boolean(text);
+			continue;
+		}
 		const isList = name in GROUP_LISTS || name in OTHER_LISTS;
 		// An LDAP name contains commas, so only a comma with a space separates such names.
 		changes[name] = isList ? text.split(text.includes("=") ? /,\s+/ : /\s*,\s*/).filter(Boolean) : text;
 	}
-	for (const name of ["enabled", ...Object.keys(SWITCHES)]) changes[name] = name in values;
 	if (others) changes.require_role_mapping = others === "refused";
 	if (others && others !== "refused") {
 		changes.default_role = others === "admin" ? "admin" : "readonly";
@@ -53,6 +55,10 @@ export function changesOf({ others, ...values }: Values, provider?: SsoProvider)
 	}
 	return changes;
 }
+
+/** A new provider gets the filled fields, and is disabled unless its checkbox is set. */
+export const newProviderOf = (values: Values) =>
+	changesOf({ enabled: "", ...Object.fromEntries(Object.entries(values).filter(([, text]) => text)) });
 
 function OtherUsers({ provider }: { provider?: SsoProvider }) {
 	const isUnset = provider?.require_role_mapping === null;
@@ -110,6 +116,7 @@ export function ProviderFields({ provider }: { provider?: SsoProvider }) {
 			<Checkbox name="enabled" initial={provider?.enabled ?? true}>
 				Enabled
 			</Checkbox>
+			{provider?.enabled && <p class="muted small">Disabling a provider ends the sessions of its users.</p>}
 			<details>
 				<summary>Domains, subjects and protocol options</summary>
 				<div class="stack">

@@ -3,14 +3,20 @@ import { post, write } from "../../lib/api";
 import type { SsoChoice, SsoProvider, SsoProviderTest } from "../../lib/api_types";
 import { useGet } from "../../lib/resource";
 import { isAdmin } from "../../lib/session";
-import { FormButton } from "../../ui/dialog";
+import { baseForChanges, withTags, writeIfUnchanged } from "../../lib/stale_writes";
+import { FormButton, ObjectButton } from "../../ui/dialog";
 import { ActionButton } from "../../ui/form";
 import { Badge, Card } from "../../ui/layout";
 import { Empty, Loaded, toast, toastWarnings } from "../../ui/states";
 import { Table } from "../../ui/table";
-import { changesOf, KINDS, ProviderFields } from "./sso_fields";
+import { changesOf, KINDS, newProviderOf, ProviderFields } from "./sso_fields";
 
 const PATH = "settings/sso/providers";
+
+async function save(seen: SsoProvider, changes: object) {
+	const now = await baseForChanges(PATH, "id", seen, changes);
+	toastWarnings(await writeIfUnchanged(now, "PUT", `${PATH}/${seen.id}`, changes));
+}
 
 function providerActions(provider: SsoProvider) {
 	const path = `${PATH}/${provider.id}`;
@@ -21,39 +27,45 @@ function providerActions(provider: SsoProvider) {
 	return (
 		<>
 			<ActionButton action={test}>Test</ActionButton>
-			<FormButton
-				label="Edit"
-				title={`Edit ${provider.name}`}
-				submit="Save"
-				onSubmit={(values) => write("PUT", path, changesOf(values, provider)).then(toastWarnings)}
-			>
-				<ProviderFields provider={provider} />
-			</FormButton>
-			<FormButton
-				label="Remove"
-				title={`Remove ${provider.name}`}
-				submit="Remove"
-				isDangerous
-				onSubmit={() => write("DELETE", path).then(toastWarnings)}
-			>
-				<p>
-					Users can no longer log in with this provider, and their sessions end. Tokens that they created stay valid,
-					and are listed afterwards.
-				</p>
-			</FormButton>
+			<ObjectButton
+				object={provider}
+				form={(seen) => ({
+					label: "Edit",
+					title: `Edit ${seen.name}`,
+					submit: "Save",
+					onSubmit: (_, touched) => save(seen, changesOf(touched)),
+					children: <ProviderFields provider={seen} />,
+				})}
+			/>
+			<ObjectButton
+				object={provider}
+				form={(seen) => ({
+					label: "Remove",
+					title: `Remove ${seen.name}`,
+					submit: "Remove",
+					isDangerous: true,
+					onSubmit: () => writeIfUnchanged(seen, "DELETE", path).then(toastWarnings),
+					children: (
+						<p>
+							Users can no longer log in with this provider, and their sessions end. Tokens that they created stay
+							valid, and are listed afterwards.
+						</p>
+					),
+				})}
+			/>
 		</>
 	);
 }
 
 export function SsoProviders() {
-	const providers = useGet<SsoProvider[]>(PATH, 15_000);
+	const providers = useGet<SsoProvider[]>(withTags(PATH), 15_000);
 	const offered = useGet<SsoChoice[]>("auth/sso/providers", 15_000);
 	const add = (
 		<FormButton
 			title="Add a provider"
 			isPrimary
 			submit="Add"
-			onSubmit={(values) => write("POST", PATH, changesOf(values)).then(toastWarnings)}
+			onSubmit={(values) => write("POST", PATH, newProviderOf(values)).then(toastWarnings)}
 		>
 			<ProviderFields />
 		</FormButton>
