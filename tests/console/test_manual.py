@@ -11,7 +11,7 @@ SITE = BUILD / "share/neuwerk/manual"
 # What a reader types, and a page that must be among the first results.
 SEARCHES = {"failover": "pair.html", "NXDOMAIN": "dns.html", "tcp_closing_secs": "config.html",
             "dataplane.timeouts.tcp_closing_secs": "config.html", "keepali": "pair.html", "snat: auto": "nat.html",
-            "how to roll back the policy": "changes.html"}
+            "how to roll back the policy": "changes.html", "rotati": "interception.html"}
 FIRST_RESULTS_COUNT = 10
 
 
@@ -47,6 +47,18 @@ class Manual(ConsoleTest):
         self.assertEqual(self.browser.evaluate(
             "performance.getEntriesByType('resource').filter(({name}) => !name.startsWith(location.origin))"), [])
 
+    def test_a_guide_comes_before_the_reference_and_back_returns_to_the_results(self) -> None:
+        browser = self.browser
+        browser.load("/manual/reference/config.html")
+        self.assertIn("secure/logins.html", self.search("SSO")[0])
+        browser.see("“SSO”: 30 of")
+        for words, title in ("SSO", "single sign-on"), ("tcp_closing_secs", "config.yaml"):  # another page, and the same one
+            self.search(words)
+            browser.click(title, "#results a")
+            browser.see_no("Best matches")
+            browser.driver.back()
+            browser.see(f"Best matches for “{words}”")
+
     def test_search_leaves_out_the_internals_and_the_pages_of_the_project(self) -> None:
         self.browser.load("/manual")
         for word, page in (("moto", "internals/platforms.html"), ("NOLINT", "project/CONTRIBUTING.html")):
@@ -66,15 +78,17 @@ class Manual(ConsoleTest):
         self.browser.log_in()
         pages = re.findall(r'path: "([^"]+)",\s+title: "([^"]+)"', (ROOT / "console/src/shell/shell.tsx").read_text())
         self.assertGreater(len(pages), 12)
-        guides = set()
-        for path, _ in pages:
+        guides = {}
+        for path in [*dict(pages), "/policy/suggestions", "/policy/editor", "/activity/history"]:
             self.browser.go(path)
-            guides.add(self.browser.evaluate(
-                "new Promise((done) => requestAnimationFrame(() => done(document.querySelector('a.guide').pathname)))"))
-        self.assertGreater(len(guides), 7)
-        for guide in guides:
+            guides[path] = self.browser.evaluate(
+                "new Promise((done) => requestAnimationFrame(() => done(document.querySelector('a.guide').getAttribute('href'))))")
+        self.assertEqual([guides["/settings"], guides["/policy/suggestions"]], ["/manual/secure/logins.html", "/manual/policy/suggestions.html"])
+        self.assertGreater(len(set(guides.values())), 7)
+        for guide in set(guides.values()):
             self.browser.load(guide)
             self.browser.see("Neuwerk manual")
+            self.assertEqual(bool(self.browser.find(":target")), "#" in guide, guide)
         self.browser.load("/manual/start/gateway.html")
         self.browser.inspect("manual-page")
 

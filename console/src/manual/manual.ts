@@ -25,8 +25,9 @@ async function showResults() {
 	status.textContent = "Searching…";
 	try {
 		search ??= loadSearch(root);
-		const hits = (await search)(input.value);
-		status.textContent = hits.length ? `Best matches for “${input.value}”` : `No page contains “${input.value}”.`;
+		const { hits, total } = (await search)(input.value);
+		const share = total > hits.length ? `: ${hits.length} of ${total}` : "";
+		status.textContent = total ? `Best matches for “${input.value}”${share}` : `No page contains “${input.value}”.`;
 		find("#results ol").replaceChildren(...hits.map(listItem));
 		scrollTo(0, 0);
 	} catch {
@@ -35,7 +36,17 @@ async function showResults() {
 	}
 }
 
-input.addEventListener("input", showResults);
+// The entry of the browser's history keeps the search, so that Back returns to its results.
+input.addEventListener("input", () => {
+	history.replaceState(input.value, "");
+	showResults();
+});
+for (const type of ["pageshow", "popstate"])
+	addEventListener(type, () => {
+		// The reader can have typed before the page had loaded.
+		if (type === "popstate" || history.state !== null) input.value = history.state ?? "";
+		showResults();
+	});
 // A link to a heading of the same page loads nothing, so the article must be visible again first.
 addEventListener("click", ({ target }) => {
 	if (!(target as Element).closest("a[href*='#']") || !input.value) return;

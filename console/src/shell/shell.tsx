@@ -22,7 +22,7 @@ const PAGES: PageItem[] = [
 	...section("Traffic", [
 		{ path: "/activity", title: "Activity", icon: "activity", guide: "operate/troubleshooting", name: "Activity" },
 		{ path: "/clients", title: "Clients", icon: "client", guide: "operate/history", name: "Clients" },
-		{ path: "/threats", title: "Threats", icon: "threat", guide: "policy/lists", name: "Threats" },
+		{ path: "/threats", title: "Threats", icon: "threat", guide: "policy/lists#findings", name: "Threats" },
 		{ path: "/explain", title: "Explain", icon: "search", guide: "operate/troubleshooting", name: "Explain" },
 	]),
 	...section("Protection", [
@@ -40,9 +40,9 @@ const PAGES: PageItem[] = [
 	...section("Administration", [
 		{ path: "/cluster-info", title: "Cluster Info", icon: "cluster", guide: "cluster/modes", name: "ClusterInfo" },
 		{ path: "/accounts", title: "Accounts and tokens", icon: "key", guide: "secure/tokens", name: "Accounts" },
-		{ path: "/changes", title: "Changes", icon: "clock", guide: "secure/logins", name: "Changes" },
+		{ path: "/changes", title: "Changes", icon: "clock", guide: "secure/logins#list-of-changes", name: "Changes" },
 		{ path: "/operations", title: "Operations", icon: "terminal", guide: "operate/capture", name: "Operations" },
-		{ path: "/settings", title: "Settings", icon: "settings", guide: "operate/console", name: "Settings" },
+		{ path: "/settings", title: "Settings", icon: "settings", guide: "secure/logins", name: "Settings" },
 	]),
 ];
 
@@ -99,7 +99,7 @@ function Content({ page }: { page?: PageItem }) {
 
 /** Keeps the menu usable if a page fails. */
 function ErrorBoundary({ children }: Parent) {
-	const [error, reset] = useErrorBoundary(reportError);
+	const [error, reset] = useErrorBoundary((error) => reportError(error));
 	return error ? (
 		<Notice
 			tone="bad"

@@ -16,9 +16,16 @@ export interface MenuItem {
 	icon: IconName;
 	/** The heading under which the menu lists it. */
 	section?: string;
-	/** The page of the manual, without its suffix. */
+	/** The page of the manual, without its suffix. An anchor may follow. */
 	guide: string;
 }
+
+/** These tabs have another guide than their page. */
+const TAB_GUIDES: Record<string, string> = {
+	"/activity/history": "operate/history",
+	"/policy/editor": "reference/policy",
+	"/policy/suggestions": "policy/suggestions",
+};
 
 const ssoProviderId = () => user.value?.sub.match(/^sso:([\w-]+):/)?.[1];
 
@@ -37,7 +44,9 @@ async function logOut() {
 
 export function Sidebar({ items, current }: { items: MenuItem[]; current?: MenuItem }) {
 	const [isOpen, setOpen] = useState(false);
-	useEffect(() => setOpen(false), [useUrl()]);
+	const url = useUrl();
+	useEffect(() => setOpen(false), [url]);
+	const guide = TAB_GUIDES[url.pathname] ?? current?.guide;
 	return (
 		<header class={isOpen ? "sidebar open" : "sidebar"}>
 			<a class="visually-hidden" href="#content">
@@ -60,7 +69,7 @@ export function Sidebar({ items, current }: { items: MenuItem[]; current?: MenuI
 						</a>
 					</Fragment>
 				))}
-				<a class="guide" href={current ? `/manual/${current.guide}.html` : "/manual/"} target="_blank" rel="noopener">
+				<a class="guide" href={`/manual/${guide?.replace(/#|$/, ".html$&") ?? ""}`} target="_blank" rel="noopener">
 					<Icon name="info" />
 					Help for this page
 				</a>
