@@ -19,6 +19,13 @@ Result<> show_with_coverage(const Session &session, const std::string &path, con
 			session.warn(warning);
 		if (answer["truncated"].truth())
 			session.warn("only a part of the records is counted: choose a shorter period");
+		for (const auto &[list, rows] : {std::pair{"items", "clients that were active last"},
+						 {"destinations", "top allowed destinations"},
+						 {"denials", "top denied or audited destinations"}})
+			if (const Json &is_complete = answer[text(list, "_complete")];
+			    !is_complete.is_null() && !is_complete.truth())
+				session.warn(text("only the ", answer[list].items().size(), ' ', rows,
+						  " are listed: `neuwerkctl history` finds the others"));
 		return render(answer);
 	});
 }

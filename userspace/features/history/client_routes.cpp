@@ -15,16 +15,20 @@ namespace json = boost::json;
 namespace {
 
 // clang-format off
-constexpr std::string_view clients_schema = NW_ENVELOPE_SCHEMA R"("items": {"type": "array", "items": {"title": "ListedClient", "type": "object",
+constexpr std::string_view clients_schema = NW_ENVELOPE_SCHEMA R"(
+"items_complete": {"type": "boolean", "description": "false: the list has reached its limit of 1000"},
+"items": {"type": "array", "items": {"title": "ListedClient", "type": "object",
 "properties": {"address": {"type": "string"}, "label": {"type": "string"}, "workload": {"type": "string"},
 "group": {"type": "string"}, "last_ms": {"type": "integer"}, "records": {"type": "integer"},
-"node": {"type": "string", "description": "the node that saw the client last"}}}}}})";
+"node": {"type": "string", "description": "the node that saw the client last"}}}}}, "title": "ClientList"})";
 constexpr std::string_view talkers_schema = NW_ENVELOPE_SCHEMA R"("items": {"type": "array", "items": {"title": "Talker", "type": "object",
 "properties": {"address": {"type": "string"}, "label": {"type": "string"}, "bytes": {"type": "integer"}}}}}})";
 constexpr std::string_view client_schema = R"({"title": "Client", "type": "object", "properties": {"address": {"type": "string"},
 "name": {"type": "string"}, "label": {"type": "string"}, "workload": {"type": "string"}, "reverse_dns": {"type": "string"},
 "group": {"type": "string"}}})";
 constexpr std::string_view client_summary_schema = NW_ENVELOPE_SCHEMA R"("step_s": {"type": "integer"},
+"destinations_complete": {"type": "boolean", "description": "false: only the 100 with the most bytes are listed"},
+"denials_complete": {"type": "boolean", "description": "the same for denials, which include audited traffic"},
 "truncated": {"type": "boolean"}, "timeline": {"type": "array", "items": {"title": "ClientStep", "type": "object", "properties": {
 "time": {"type": "integer"}, "bytes": {"type": "integer"}, "allowed": {"type": "integer"}, "audited": {"type": "integer"}, "denied": {"type": "integer"}}}},
 "destinations": {"type": "array", "items": {"title": "ClientDestination", "type": "object", "properties": {"name": {"type": "string"},
@@ -64,8 +68,10 @@ ClientAnswer list_clients(ClientQuery &query)
 	std::ranges::stable_sort(items, std::greater(),
 				 [](const json::value &item) { return item.at("last_ms").as_int64(); });
 	items.resize(std::min(items.size(), client_limit_count));
-	if (body)
+	if (body) {
+		(*body)["items_complete"] = items.size() < client_limit_count;
 		(*body)["items"] = std::move(items);
+	}
 	return body;
 }
 

@@ -176,7 +176,7 @@ void ConnectionHistory::read(Tracked &flow, const Reading &reading, const Descri
 		return;
 	if (flow.entry && reading.last_packet_ms - flow.start_ms < long_flow_ms) {
 		flow.amounts += more;
-		aggregator_.add_to(flow.entry, more);
+		aggregator_.add_to(flow.entry, more, reading.last_packet_ms);
 	} else if (auto record = continuation(flow, describe)) {
 		if (!reading.server_name.empty())
 			set_name(*record, reading.server_name);

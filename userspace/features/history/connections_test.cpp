@@ -86,6 +86,17 @@ void check_every_order(const std::vector<std::function<void(Connections &)>> &st
 
 } // namespace
 
+TEST_CASE_FIXTURE(Connections, "a record lasts until the last packet of its connection")
+{
+	start();
+	connections.on_open({{}, 0, 40'000, 500, 0, "a.test"}, describe);
+	const auto records = aggregator.take();
+	const auto named = std::ranges::find(records, "a.test", &history::Record::hostname);
+	REQUIRE(named != records.end());
+	CHECK(named->position.time_ms == 0);
+	CHECK(named->span_ms == 40'000);
+}
+
 TEST_CASE_FIXTURE(Connections, "an open connection has its bytes and its server name after a scan")
 {
 	start();

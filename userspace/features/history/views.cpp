@@ -146,7 +146,7 @@ Result<json::array> HistoryViews::own_items(const api::Call &call)
 		return fail(ErrorKind::conflict,
 			    "the history is off: set history.enabled in config.yaml, and restart neuwerkd");
 	QueryReader query(call);
-	if (query.text("view") != "clients" && query.text("cursor").empty())
+	if (query.text("cursor").empty())
 		refresh(read_network(query, "client"));
 	const auto read = store->read([&](history::Database &database) {
 		return read_view(database, query).transform([&](json::array &&found) {

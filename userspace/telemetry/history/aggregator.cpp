@@ -3,6 +3,7 @@
 
 #include "base/printable.h"
 
+#include <algorithm>
 #include <bit>
 #include <utility>
 
@@ -39,6 +40,7 @@ Aggregator::Handle Aggregator::create(Record record, std::int64_t id)
 		*text = printable(printable(*text).substr(0, text_limit_bytes));
 	record.position.id = id;
 	record.amounts = {};
+	record.span_ms = 0;
 	return entries_[id] = std::make_shared<Entry>(Entry{std::move(record)});
 }
 
@@ -66,14 +68,14 @@ Aggregator::Handle Aggregator::add(const Record &record)
 	const auto found = entries_.find(id);
 	Handle entry = found != entries_.end() ? found->second : entry_within_limits(record, id);
 	if (entry)
-		count(entry, record.amounts);
+		count(entry, record.amounts, record.position.time_ms);
 	return entry;
 }
 
-void Aggregator::add_to(const Handle &entry, const Amounts &more)
+void Aggregator::add_to(const Handle &entry, const Amounts &more, std::int64_t last_ms)
 {
 	const std::scoped_lock lock(mutex_);
-	count(entry, more);
+	count(entry, more, last_ms);
 }
 
 void Aggregator::move(const Handle &from, const Handle &to, const Amounts &moved)
@@ -100,16 +102,18 @@ Aggregator::Handle Aggregator::correct(const Handle &from, const Record &record)
 	if (!to)
 		return from;
 	move(from, to, record.amounts);
+	add_to(to, {}, record.position.time_ms);
 	return to;
 }
 
-void Aggregator::count(const Handle &entry, const Amounts &more)
+void Aggregator::count(const Handle &entry, const Amounts &more, std::int64_t last_ms)
 {
 	if (!entry->is_pending && pending_.size() == pending_limit_count) {
 		lost_count_++;
 		return;
 	}
 	entry->record.amounts += more;
+	entry->record.span_ms = std::max(entry->record.span_ms, last_ms - entry->record.position.time_ms);
 	if (!std::exchange(entry->is_pending, true))
 		pending_.push_back(entry);
 }

@@ -36,7 +36,8 @@ public:
 	}
 
 	Handle add(const Record &record);
-	void add_to(const Handle &entry, const Amounts &more);
+	// `last_ms` is the Unix time of the last packet of `more`, or 0.
+	void add_to(const Handle &entry, const Amounts &more, std::int64_t last_ms = 0);
 	// Takes amounts out of `from`, and adds them to `to`.
 	void move(const Handle &from, const Handle &to, const Amounts &moved);
 	// Moves the amounts of `record` from an entry to that record, and returns its entry. Corrections have
@@ -58,7 +59,7 @@ private:
 	[[nodiscard]] std::int64_t id_of(const Record &record) const;
 	[[nodiscard]] Handle entry_within_limits(const Record &record, std::int64_t id);
 	[[nodiscard]] Handle create(Record record, std::int64_t id);
-	void count(const Handle &entry, const Amounts &more);
+	void count(const Handle &entry, const Amounts &more, std::int64_t last_ms = 0);
 
 	const std::size_t client_limit_count_;
 	const std::uint64_t seed_;

@@ -37,13 +37,15 @@ END;)";
 // Negative amounts can arrive for a record that has been evicted.
 constexpr std::string_view upsert = R"(
 INSERT INTO records VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, max(?10, 0), max(?11, 0), max(?12, 0), ?13, ?14, ?15, ?16, ?17, ?18)
-ON CONFLICT DO UPDATE SET count = max(count + ?10, 0), bytes_out = max(bytes_out + ?11, 0), bytes_in = max(bytes_in + ?12, 0))";
+ON CONFLICT DO UPDATE SET count = max(count + ?10, 0), bytes_out = max(bytes_out + ?11, 0), bytes_in = max(bytes_in + ?12, 0),
+	protocol = max(protocol, ?8))";
+constexpr std::string_view extend_client = "UPDATE clients SET last_ms = max(last_ms, ?2) WHERE address = ?1";
 constexpr std::string_view erase_empty = R"(
 DELETE FROM records WHERE client = ? AND time_ms = ? AND id = ? AND count + bytes_out + bytes_in = 0)";
 
-// The column `protocol` has the source of the hostname above its lowest byte. Earlier releases read only that
-// byte, and a further column would make their inserts fail after a downgrade.
-constexpr int source_shift = 8;
+// The column `protocol` has the source of the hostname in its second byte, and the span above that. Earlier
+// releases ignore those bytes, and a further column would make their inserts fail after a downgrade.
+constexpr int source_shift = 8, span_shift = 16;
 
 // Earlier releases stored no source. Their queries and allowed requests never had an inferred name.
 NameSource source_in(std::int64_t column, const Record &record)
@@ -77,8 +79,9 @@ Result<> insert(storage::Statement &statement, const Record &record)
 	for (const std::int64_t number : std::initializer_list<std::int64_t>{
 		     record.position.time_ms, record.position.id, static_cast<int>(record.kind),
 		     static_cast<int>(record.verdict), record.is_inbound, record.is_aggregate,
-		     record.protocol | static_cast<int>(record.hostname_source) << source_shift, record.port,
-		     record.amounts.count, record.amounts.bytes_out, record.amounts.bytes_in})
+		     record.protocol | static_cast<int>(record.hostname_source) << source_shift |
+			     record.span_ms << span_shift,
+		     record.port, record.amounts.count, record.amounts.bytes_out, record.amounts.bytes_in})
 		statement.bind(column++, number);
 	statement.bind(column++, blob_of(record.address));
 	for (const std::string *text :
@@ -100,6 +103,16 @@ Result<> erase_if_empty(storage::Statement &statement, const Record &record)
 		.run();
 }
 
+// The trigger knows only the first event of a record.
+Result<> note_last_seen(storage::Statement &statement, const Record &record)
+{
+	if (record.span_ms == 0)
+		return {};
+	return statement.bind(1, blob_of(record.client))
+		.bind(2, record.position.time_ms + record.span_ms)
+		.run();
+}
+
 // It reuses the strings of `record`.
 void read_record(const storage::Statement &row, Record &record)
 {
@@ -114,6 +127,7 @@ void read_record(const storage::Statement &row, Record &record)
 	const std::int64_t protocol_and_source = number();
 	record.protocol = static_cast<std::uint8_t>(protocol_and_source);
 	record.hostname_source = source_in(protocol_and_source, record);
+	record.span_ms = protocol_and_source >> span_shift;
 	record.port = static_cast<std::uint16_t>(number());
 	record.amounts = {number(), number(), number()};
 	record.address = address_in(row.bytes(column++));
@@ -148,14 +162,15 @@ Result<Database> Database::open(const std::string &path, std::int64_t limit_byte
 
 Result<> Database::write(std::span<const Record> records, std::int64_t now_ms)
 {
-	auto statement = database_.prepare(upsert), erase = database_.prepare(erase_empty);
-	Result<> done = (statement ? erase : statement).transform([](const auto &) {});
+	auto statement = database_.prepare(upsert), erase = database_.prepare(erase_empty),
+	     extend = database_.prepare(extend_client);
+	Result<> done = (!statement ? statement : erase ? extend : erase).transform([](const auto &) {});
 	const auto insert_some = [&] {
 		for (int count = 0; done && count < transaction_row_count && !records.empty();
 		     count++, records = records.subspan(1))
-			done = insert(*statement, records.front()).and_then([&] {
-				return erase_if_empty(*erase, records.front());
-			});
+			done = insert(*statement, records.front())
+				       .and_then([&] { return note_last_seen(*extend, records.front()); })
+				       .and_then([&] { return erase_if_empty(*erase, records.front()); });
 		return done;
 	};
 	while (done && !records.empty()) {

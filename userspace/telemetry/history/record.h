@@ -56,6 +56,7 @@ struct Record {
 	std::string hostname = {}, group = {}, rule = {}, detail = {}, workload = {};
 	Amounts amounts{1};
 	NameSource hostname_source = NameSource::unknown;
+	std::int64_t span_ms = 0; // from the first event to the last event or packet
 };
 
 [[nodiscard]] boost::json::object to_json(const Record &record);

@@ -210,6 +210,45 @@ TEST_CASE_FIXTURE(HistoryNode, "the summaries of two nodes add up")
 	CHECK(sum.at_pointer("/timeline/0/allowed") == 2);
 }
 
+TEST_CASE_FIXTURE(HistoryNode, "a summary says which of its lists is cut, also on another node")
+{
+	for (std::size_t number = 0; number <= Summary::listed_limit_count; number++)
+		visit(quiet, text(number, ".test"));
+	Summary own(now_ms - hour_ms, now_ms + hour_ms), sum = own, sum_of_earlier = own;
+	REQUIRE(store.read([&](Database &database) { return own.add(database, {}, clock); }));
+	boost::json::object sent = own.finish();
+	sum.add(sent);
+	sent.erase("destinations_complete");
+	sent.erase("denials_complete");
+	sum_of_earlier.add(sent);
+	for (const Summary &each : {own, sum, sum_of_earlier}) {
+		CHECK(each.finish().at("destinations_complete") == false);
+		CHECK(each.finish().at("denials_complete") == true);
+	}
+}
+
+TEST_CASE_FIXTURE(HistoryNode, "a client and its destination were last seen with the last packet")
+{
+	const std::int64_t start_ms = now_ms;
+	const auto entry = aggregator.add({.position = {start_ms},
+					   .client = quiet,
+					   .protocol = 6,
+					   .hostname = "a.test",
+					   .hostname_source = NameSource::observed});
+	CHECK(records(quiet).at(0).span_ms == 0);
+	aggregator.add_to(entry, {0, 10, 10}, start_ms + 40'000);
+	const Record stored = records(quiet).at(0);
+	CHECK(stored.protocol == 6);
+	CHECK(stored.hostname_source == NameSource::observed);
+	Summary summary(now_ms - hour_ms, now_ms + hour_ms);
+	REQUIRE(store.read([&](Database &database) {
+		CHECK(database.clients(Database::Order::last_seen, 1).value().at(0).last_ms ==
+		      start_ms + 40'000);
+		return summary.add(database, {}, clock);
+	}));
+	CHECK(summary.finish().at("destinations").at(0).at("last_ms") == start_ms + 40'000);
+}
+
 TEST_CASE_FIXTURE(HistoryNode, "no text of a client becomes a formula or another row")
 {
 	visit(quiet, " =1+\"2\",3;@x\n\xff");

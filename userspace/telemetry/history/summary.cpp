@@ -7,6 +7,25 @@
 
 namespace neuwerk::history {
 
+namespace {
+
+struct List {
+	const char *key, *complete_key;
+	bool is_allowed;
+};
+constexpr std::array<List, 2> lists{
+	{{"destinations", "destinations_complete", true}, {"denials", "denials_complete", false}}};
+
+// An earlier release does not say whether a full list is cut.
+bool is_cut(const boost::json::object &summary, const List &list)
+{
+	const boost::json::value *is_complete = summary.if_contains(list.complete_key);
+	return is_complete ? !is_complete->as_bool()
+			   : summary.at(list.key).as_array().size() >= Summary::listed_limit_count;
+}
+
+} // namespace
+
 Summary::Summary(std::int64_t since_ms, std::int64_t until_ms)
     : step_s_(60 * std::max<std::int64_t>(1, ((until_ms - since_ms) / minute_ms + step_limit_count - 1) /
 						     step_limit_count))
@@ -40,7 +59,7 @@ void Summary::count(const Record &record)
 	const std::string name = record.hostname.empty() ? format_address(record.address) : record.hostname;
 	count({record.is_aggregate ? "" : name, record.is_aggregate ? "" : service, record.is_inbound,
 	       record.verdict, std::string(telemetry::source_text(record.hostname, record.hostname_source))},
-	      {amounts, record.position.time_ms});
+	      {amounts, record.position.time_ms + record.span_ms});
 }
 
 Result<> Summary::add(Database &database, const Filter &filter, const Clock &clock)
@@ -63,8 +82,10 @@ void Summary::add(const boost::json::value &other)
 		for (std::size_t verdict = 0; verdict < verdict_names.size(); verdict++)
 			step.counts.at(verdict) += item.at(verdict_names.at(verdict)).as_int64();
 	}
-	for (const char *list : {"destinations", "denials"})
-		for (const boost::json::value &item : other.at(list).as_array()) {
+	for (std::size_t list = 0; list < lists.size(); list++)
+		is_cut_.at(list) |= is_cut(other.as_object(), lists.at(list));
+	for (const List &list : lists)
+		for (const boost::json::value &item : other.at(list.key).as_array()) {
 			const auto text_of = [&](const char *key) {
 				return std::string(item.at(key).as_string());
 			};
@@ -80,8 +101,9 @@ void Summary::add(const boost::json::value &other)
 		}
 }
 
-boost::json::array Summary::ranking(bool is_allowed) const
+void Summary::add_ranking(std::size_t list, boost::json::object &body) const
 {
+	const auto &[key, complete_key, is_allowed] = lists.at(list);
 	std::vector<std::pair<Destination, Use>> rows;
 	std::ranges::copy_if(destinations_, std::back_inserter(rows), [&](const auto &row) {
 		return (std::get<Verdict>(row.first) == Verdict::allowed) == is_allowed;
@@ -90,6 +112,7 @@ boost::json::array Summary::ranking(bool is_allowed) const
 		const Amounts &amounts = row.second.amounts;
 		return std::pair(amounts.bytes_out + amounts.bytes_in, amounts.count);
 	});
+	body[complete_key] = !is_cut_.at(list) && rows.size() <= listed_limit_count;
 	rows.resize(std::min(rows.size(), listed_limit_count));
 	boost::json::array items;
 	for (const auto &[destination, use] : rows) {
@@ -104,7 +127,7 @@ boost::json::array Summary::ranking(bool is_allowed) const
 				 {"bytes_in", use.amounts.bytes_in},
 				 {"last_ms", use.last_ms}});
 	}
-	return items;
+	body[key] = std::move(items);
 }
 
 boost::json::object Summary::finish() const
@@ -116,11 +139,11 @@ boost::json::object Summary::finish() const
 			item[verdict_names.at(verdict)] = step.counts.at(verdict);
 		timeline.push_back(std::move(item));
 	}
-	return {{"step_s", step_s_},
-		{"timeline", std::move(timeline)},
-		{"destinations", ranking(true)},
-		{"denials", ranking(false)},
-		{"truncated", is_truncated_}};
+	boost::json::object body{
+		{"step_s", step_s_}, {"timeline", std::move(timeline)}, {"truncated", is_truncated_}};
+	for (std::size_t list = 0; list < lists.size(); list++)
+		add_ranking(list, body);
+	return body;
 }
 
 } // namespace neuwerk::history

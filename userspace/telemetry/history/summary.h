@@ -28,12 +28,13 @@ private:
 	};
 	void count(const Record &record);
 	void count(const Destination &destination, const Use &use);
-	[[nodiscard]] boost::json::array ranking(bool is_allowed) const;
+	void add_ranking(std::size_t list, boost::json::object &body) const;
 
 	std::int64_t step_s_;
 	std::map<std::int64_t, Step> steps_;
 	std::map<Destination, Use> destinations_;
 	bool is_truncated_ = false;
+	std::array<bool, 2> is_cut_{}; // whether another node has cut its destinations, and its denials
 };
 
 } // namespace neuwerk::history
