@@ -44,6 +44,7 @@ Result<> list_findings(const Session &session)
 					  {"--group", "source_group"},
 					  {"--policy-id", "policy_id"},
 					  {"--from", "src_cidr"},
+					  {"--to", "dst_cidr"},
 					  {"--name", "host"},
 					  {"--port", "dst_port"}})
 		for (const std::string &value : words.all(option))

@@ -129,7 +129,7 @@ std::vector<std::string> node_warnings(const Json &answer)
 	std::vector<std::string> warnings;
 	for (const Json &fault : answer["node_errors"].items())
 		warnings.push_back(
-			text("node ", fault["node_id"].text(),
+			text("node ", fault[fault["name"].is_null() ? "node_id" : "name"].text(),
 			     fault["removed_at"].is_null() ? " did not answer: " : " was removed: ",
 			     fault["error"].text()));
 	return warnings;

@@ -109,6 +109,16 @@ std::string render_feeds(const Json &feeds, const Style &style)
 	return table.text();
 }
 
+// A finding of an earlier release does not say whether its traffic passed.
+static std::string earlier_outcome(const Json &finding)
+{
+	if (finding["match_source"].text() != "backfill")
+		return "";
+	if (finding["audited"].truth())
+		return finding["reached"].truth() ? " (reached earlier)" : " (resolved earlier)";
+	return finding["audited"].is_null() ? " (earlier traffic)" : " (earlier denial)";
+}
+
 std::string render_threats(const Json &answer, const Style &style)
 {
 	if (style.format == Format::jsonl)
@@ -123,8 +133,7 @@ std::string render_threats(const Json &answer, const Style &style)
 	for (const Json &finding : answer["items"].items())
 		table.add({format_time(static_cast<std::int64_t>(finding["last_seen"].number())),
 			   finding["count"].text(), finding["severity"].text(), finding["indicator"].text(),
-			   finding["observation_layer"].text() +
-				   (finding["match_source"].text() == "backfill" ? " (earlier denial)" : ""),
+			   finding["observation_layer"].text() + earlier_outcome(finding),
 			   finding["source_group"].text(), samples_of(finding["sample_src_ips"]),
 			   samples_of(finding["sample_workloads"]),
 			   joined_texts(finding["feed_hits"], "feed")});

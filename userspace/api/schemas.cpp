@@ -86,8 +86,9 @@ std::vector<Schema> all_schemas()
 }})"},
 		{"NodeError", R"({"type": "object", "properties": {
 "node_id": {"type": "string", "description": "decimal"}, "error": {"type": "string"},
-"removed_at": {"type": "string", "format": "date-time", "description": "The node was removed then, and node_id is its name."}},
-"optional": ["removed_at"]})"},
+"removed_at": {"type": "string", "format": "date-time", "description": "The node was removed then, and node_id is its name."},
+"name": {"type": "string", "description": "the name of the member, if it has reported one"}},
+"optional": ["removed_at", "name"]})"},
 		{"ThreatFinding", R"({"type": "object", "properties": {
 "indicator": {"type": "string"}, "indicator_type": {"type": "string", "enum": ["hostname", "ip"]},
 "observation_layer": {"type": "string", "enum": ["dns", "tls", "l4"]},
@@ -99,8 +100,10 @@ std::vector<Schema> all_schemas()
 "optional": ["entry", "confidence"]}},
 "sample_node_ids": {"type": "array", "items": {"type": "string"}}, "sample_src_ips": {"type": "array", "items": {"type": "string"}},
 "sample_workloads": {"type": "array", "items": {"type": "string"}}, "audit_links": {"type": "array", "items": {"type": "string"}},
-"enrichment_status": {"type": "string"}
-}, "optional": ["confidence", "sample_node_ids", "sample_src_ips", "sample_workloads", "audit_links", "enrichment_status"]})"},
+"enrichment_status": {"type": "string"},
+"audited": {"type": "boolean", "description": "only for backfill: audit mode let the traffic pass"},
+"reached": {"type": "boolean", "description": "only for backfill: a connection passed, and not only a DNS query"}
+}, "optional": ["audited", "reached", "confidence", "sample_node_ids", "sample_src_ips", "sample_workloads", "audit_links", "enrichment_status"]})"},
 		{"ThreatFindings", R"({"type": "object", "properties": {
 "items": {"type": "array", "items": {"$ref": "#/components/schemas/ThreatFinding"}},
 "partial": {"type": "boolean"},

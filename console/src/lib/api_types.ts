@@ -35,6 +35,7 @@ export interface ApiSchemas {
 	Change?: Change;
 	Client?: Client;
 	ClientDestination?: ClientDestination;
+	ClientList?: ClientList;
 	ClientStep?: ClientStep;
 	ClientSummary?: ClientSummary;
 	ClusterAdminister?: ClusterAdminister;
@@ -338,6 +339,10 @@ export interface NodeError {
 	 * The node was removed then, and node_id is its name.
 	 */
 	removed_at?: string;
+	/**
+	 * the name of the member, if it has reported one
+	 */
+	name?: string;
 }
 export interface AuthUser {
 	sub: string;
@@ -421,6 +426,29 @@ export interface ClientDestination {
 	bytes_in: number;
 	last_ms: number;
 }
+export interface ClientList {
+	partial: boolean;
+	node_errors: NodeError[];
+	nodes_queried: number;
+	nodes_responded: number;
+	/**
+	 * false: the list has reached its limit of 1000
+	 */
+	items_complete: boolean;
+	items: ListedClient[];
+}
+export interface ListedClient {
+	address: string;
+	label: string;
+	workload: string;
+	group: string;
+	last_ms: number;
+	records: number;
+	/**
+	 * the node that saw the client last
+	 */
+	node: string;
+}
 export interface ClientStep {
 	time: number;
 	bytes: number;
@@ -434,6 +462,14 @@ export interface ClientSummary {
 	nodes_queried: number;
 	nodes_responded: number;
 	step_s: number;
+	/**
+	 * false: only the 100 with the most bytes are listed
+	 */
+	destinations_complete: boolean;
+	/**
+	 * the same for denials, which include audited traffic
+	 */
+	denials_complete: boolean;
 	truncated: boolean;
 	timeline: ClientStep[];
 	destinations: ClientDestination[];
@@ -1219,18 +1255,6 @@ export interface InterceptCaUpload {
 	 */
 	ca_key_pem?: string | null;
 	ca_key_der_b64?: string | null;
-}
-export interface ListedClient {
-	address: string;
-	label: string;
-	workload: string;
-	group: string;
-	last_ms: number;
-	records: number;
-	/**
-	 * the node that saw the client last
-	 */
-	node: string;
 }
 export interface MemberConfig {
 	lines: string[];
@@ -2926,6 +2950,14 @@ export interface ThreatFinding {
 	sample_workloads?: string[];
 	audit_links?: string[];
 	enrichment_status?: string;
+	/**
+	 * only for backfill: audit mode let the traffic pass
+	 */
+	audited?: boolean;
+	/**
+	 * only for backfill: a connection passed, and not only a DNS query
+	 */
+	reached?: boolean;
 }
 export interface ThreatFindings {
 	items: ThreatFinding[];

@@ -128,6 +128,7 @@ Result<FindingFilter> finding_filter(const Call &call)
 		filter.names.push_back(*entry);
 	}
 	NW_TRY(read_networks(call, "src_cidr", filter.sources));
+	NW_TRY(read_networks(call, "dst_cidr", filter.destinations));
 	NW_TRY(read_ports(call, "dst_port", filter.ports));
 	return filter;
 }

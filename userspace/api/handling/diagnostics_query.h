@@ -20,6 +20,7 @@ struct FindingFilter {
 	std::vector<Network> sources = {};
 	std::vector<std::string> names = {};                             // entries as in match.hosts
 	std::vector<std::pair<std::uint16_t, std::uint16_t>> ports = {}; // first to last
+	std::vector<Network> destinations = {};
 	bool is_fresh = false; // The findings that are still in memory are stored first.
 };
 

@@ -59,6 +59,9 @@ void merge(json::object &into, const json::object &from)
 	into["first_seen"] = std::min(number(into, "first_seen"), number(from, "first_seen"));
 	into["last_seen"] = std::max(number(into, "last_seen"), number(from, "last_seen"));
 	into["alertable"] = into.at("alertable").as_bool() || from.at("alertable").as_bool();
+	for (const std::string_view key : {"audited", "reached"})
+		if (const json::value *flag = from.if_contains(key))
+			into[key] = into[key] == true || *flag == true;
 	if (severity_of(from) > severity_of(into))
 		into["severity"] = from.at("severity");
 	if (const json::value *confidence = from.if_contains("confidence"))

@@ -48,9 +48,30 @@ NodeReport report_of_this_node(const Services &services, const Result<std::strin
 	return node;
 }
 
-Response envelope_of(std::string_view items, const std::vector<NodeReport> &nodes)
+Response envelope_of(std::string_view items, const json::object &coverage)
 {
-	return {.body = text(R"({"items":)", items, ',', json::serialize(coverage_of(nodes)).substr(1))};
+	return {.body = text(R"({"items":)", items, ',', json::serialize(coverage).substr(1))};
+}
+
+// Adds the last reported name to each Raft member that has failed.
+json::object named_coverage_of(const Services &services, const std::vector<NodeReport> &nodes)
+{
+	json::object coverage = coverage_of(nodes);
+	if (!services.cluster || coverage["partial"] == false)
+		return coverage;
+	json::array members;
+	for (const ClusterNode &node : services.cluster->state().value_or(ClusterState()).nodes)
+		members.push_back({{"uuid", node.node_id},
+				   {"node_id", decimal_node_id(node.node_id)},
+				   {"is_self", node.is_self}});
+	json::object info{{"nodes", std::move(members)}, {"warnings", json::array()}};
+	services.describe_members(info);
+	for (json::value &error : coverage["node_errors"].as_array())
+		for (const json::value &member : info["nodes"].as_array())
+			if (member.at("node_id") == error.at("node_id") &&
+			    member.as_object().contains("name"))
+				error.as_object()["name"] = member.at("name");
+	return coverage;
 }
 
 } // namespace
@@ -76,7 +97,7 @@ bool wants_only_this_node(const Call &call)
 
 Response own_report(const Result<std::string> &own)
 {
-	return own ? envelope_of(*own, {NodeReport()}) : error_response(own.error());
+	return own ? envelope_of(*own, coverage_of({NodeReport()})) : error_response(own.error());
 }
 
 Response merged_report(Services &services, const Call &call, const Report &report,
@@ -91,7 +112,7 @@ Response merged_report(Services &services, const Call &call, const Report &repor
 	for (NodeReport &node : *nodes)
 		if (const auto added = node.items.empty() ? Result<>() : merge.add(node.items); !added)
 			mark_malformed(node, added.error().what);
-	return envelope_of(merge.items(), *nodes);
+	return envelope_of(merge.items(), named_coverage_of(services, *nodes));
 }
 
 Result<json::object> visit_peer_items(Services &services, const Call &call, const Report &report,
@@ -108,7 +129,7 @@ Result<json::object> visit_peer_items(Services &services, const Call &call, cons
 			mark_malformed(node, exception.what());
 		}
 	}
-	return coverage_of(*nodes);
+	return named_coverage_of(services, *nodes);
 }
 
 void add_peer_totals(Services &services, const Call &call, Totals totals, json::object &body)

@@ -16,9 +16,9 @@ using ItemsByNode = std::vector<api::NodeReport>;
 
 ItemsByNode matching_findings(ItemsByNode nodes, const api::FindingFilter &filter)
 {
-	const observe::FindingQuery query{filter.policy_ids, filter.types,   filter.source_groups,
-					  filter.since_s,    filter.until_s, filter.limit,
-					  filter.sources,    filter.names,   filter.ports};
+	const observe::FindingQuery query{
+		filter.policy_ids, filter.types,   filter.source_groups, filter.since_s, filter.until_s,
+		filter.limit,      filter.sources, filter.names,         filter.ports,   filter.destinations};
 	for (api::NodeReport &node : nodes)
 		for (json::value &item : std::exchange(node.items, json::array())) {
 			const auto finding = observe::finding_of_json(json::serialize(item));

@@ -383,7 +383,8 @@ Result<std::string> NodeReports::audit_findings(const api::FindingFilter &filter
 							       .limit = filter.limit,
 							       .sources = filter.sources,
 							       .names = filter.names,
-							       .ports = filter.ports}));
+							       .ports = filter.ports,
+							       .destinations = filter.destinations}));
 	return observe::to_json(findings);
 }
 

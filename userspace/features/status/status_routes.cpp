@@ -208,8 +208,8 @@ void add_numbers(Routes &routes, Services &services, Reports &reports)
 void add_observations(Routes &routes, Services &services, Reports &reports)
 {
 	const std::vector<std::string_view> finding_keys = {
-		"policy_id", "finding_type", "source_group", "since",    "until",
-		"limit",     "src_cidr",     "host",         "dst_port", "fresh"};
+		"policy_id", "finding_type", "source_group", "since",    "until", "limit",
+		"src_cidr",  "host",         "dst_port",     "dst_cidr", "fresh"};
 	const auto add = [&](std::string_view path, Access access, bool is_of_all,
 			     const Documentation &documentation, auto handle) {
 		routes.push_back(get(path, access, documentation, [&, handle, is_of_all](const Call &call) {

@@ -117,6 +117,10 @@ void FindingTable::add(const Sighting &sighting, const std::string &node_id)
 				       : before + count; // Each backfill sees the same traffic.
 	finding["first_seen"] = std::min(number_in(finding, "first_seen"), sighting.first_s);
 	finding["last_seen"] = std::max(number_in(finding, "last_seen"), sighting.last_s);
+	if (is_backfill) {
+		finding["audited"] = finding["audited"] == true || sighting.is_audited;
+		finding["reached"] = finding["reached"] == true || sighting.is_reached;
+	}
 	set_hits(finding, sighting.hits);
 	add_sample(finding, "sample_node_ids", node_id);
 	add_sample(finding, "sample_src_ips", sighting.client);

@@ -27,6 +27,8 @@ struct Sighting {
 	// The key of the audit finding in which a new version of a feed has found it. Empty: it has just
 	// happened.
 	std::string audit_link = {};
+	// These describe the traffic of `audit_link`: audit mode let it pass, and a connection followed.
+	bool is_audited = false, is_reached = false;
 };
 
 // Not thread-safe. Findings are kept as the API shows them, but without `alertable`.

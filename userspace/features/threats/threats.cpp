@@ -1,13 +1,16 @@
-// Matches contacts and stored denials against the feeds, and saves the findings.
+// Matches contacts and stored audit findings against the feeds, and saves the findings.
 #include "features/threats/threats.h"
 
 #include "base/json_fields.h"
 #include "base/log.h"
 #include "controller/component/metrics_page.h"
 #include "store/records/records.h"
+#include "features/dns/dns.h"
 #include "features/status/status.h"
 #include "telemetry/events/dns_events.h"
 #include "telemetry/events/traffic_events.h"
+
+#include <set>
 
 namespace neuwerk::daemon {
 
@@ -52,10 +55,22 @@ void add_times(json::object &view, const feeds::Status &status)
 									    : "skipped";
 }
 
+// Returns each client with the names that it resolved for a connection that audit mode let pass.
+std::set<std::pair<std::string, std::string>> reached_names(const std::vector<observe::Finding> &findings)
+{
+	std::set<std::pair<std::string, std::string>> names;
+	for (const observe::Finding &finding : findings)
+		if (finding.audited && finding.dst_ip && finding.fqdn)
+			for (const std::string &client : finding.fqdn_resolved_by)
+				names.emplace(client, *finding.fqdn);
+	return names;
+}
+
 } // namespace
 
-Threats::Threats(Context &context, ClusterNode &cluster, NamedSets &sets, Feeds &feeds, Status &status)
-    : context_(context), cluster_(cluster), sets_(sets), feeds_(feeds), status_(status)
+Threats::Threats(Context &context, ClusterNode &cluster, NamedSets &sets, Feeds &feeds, Dns &dns,
+		 Status &status)
+    : context_(context), cluster_(cluster), sets_(sets), feeds_(feeds), dns_(dns), status_(status)
 {
 	telemetry::EventFeed &events = context.events;
 	subscriptions_.push_back(
@@ -130,6 +145,15 @@ void Threats::enqueue(Contact contact, std::uint64_t count)
 		dropped_count_++;
 }
 
+// An event names the group that decided. After a block or the default policy, the client still has a group.
+std::string Threats::group_of(const Contact &contact) const
+{
+	const auto active = dns_.active_rules();
+	if (!active || !(contact.group.empty() || contact.group == "default"))
+		return contact.group;
+	return std::string(active->rules.group_name(active->rules.group_of(contact.client)));
+}
+
 std::vector<threats::Sighting> Threats::sightings_of(const Contact &contact) const
 {
 	const auto feeds = sets_.feeds();
@@ -151,7 +175,7 @@ std::vector<threats::Sighting> Threats::sightings_of(const Contact &contact) con
 				 !is_hostname          ? "l4"
 				 : contact.destination ? "tls"
 						       : "dns",
-				 contact.group, format_address(contact.client),
+				 group_of(contact), format_address(contact.client),
 				 sets_.selectors().workload_of(contact.client), std::move(listed), now_s,
 				 now_s, 1});
 	};
@@ -188,25 +212,35 @@ void Threats::record(const threats::Sighting &sighting, const api::ThreatQuery &
 void Threats::backfill(const api::ThreatQuery &settings)
 {
 	const Instant start = context_.clock.now();
-	for (const observe::Finding &denial : status_.observer()
-						      ->findings({.limit = backfill_limit_count})
-						      .value_or(std::vector<observe::Finding>())) {
-		const auto destination = parse_address(denial.dst_ip.value_or(""));
-		const Contact contact{denial.hostname.value_or(denial.sni.value_or("")),
-				      destination ? std::optional(*destination) : std::nullopt,
-				      static_cast<std::uint8_t>(denial.proto.value_or(0)),
-				      static_cast<std::uint16_t>(denial.dst_port.value_or(0)),
-				      denial.source_group,
-				      {}};
-		for (threats::Sighting &sighting : sightings_of(contact)) {
-			sighting.client = denial.sample_src_ips.empty() ? "" : denial.sample_src_ips.front();
-			sighting.workload =
-				denial.sample_workloads.empty() ? "" : denial.sample_workloads.front();
-			sighting.first_s = denial.first_seen_s;
-			sighting.last_s = denial.last_seen_s;
-			sighting.count = denial.count;
-			sighting.audit_link = observe::dedup_key(denial);
-			record(sighting, settings);
+	const auto earlier = status_.observer()
+				     ->findings({.limit = backfill_limit_count})
+				     .value_or(std::vector<observe::Finding>());
+	const auto reached = reached_names(earlier);
+	for (const observe::Finding &finding : earlier) {
+		const auto destination = parse_address(finding.dst_ip.value_or(""));
+		Contact contact{finding.hostname.value_or(finding.sni.value_or("")),
+				destination ? std::optional(*destination) : std::nullopt,
+				static_cast<std::uint8_t>(finding.proto.value_or(0)),
+				static_cast<std::uint16_t>(finding.dst_port.value_or(0)),
+				finding.source_group,
+				{}};
+		for (std::size_t sample = 0; sample < finding.sample_src_ips.size(); sample++) {
+			const std::string &client = finding.sample_src_ips[sample];
+			contact.client = parse_address(client).value_or(Address());
+			for (threats::Sighting &sighting : sightings_of(contact)) {
+				sighting.workload = sample < finding.sample_workloads.size()
+							    ? finding.sample_workloads[sample]
+							    : "";
+				sighting.first_s = finding.first_seen_s;
+				sighting.last_s = finding.last_seen_s;
+				sighting.count = finding.count;
+				sighting.audit_link = observe::dedup_key(finding);
+				sighting.is_audited = finding.audited;
+				sighting.is_reached =
+					finding.audited &&
+					(destination || reached.contains({client, contact.name}));
+				record(sighting, settings);
+			}
 		}
 	}
 	const std::scoped_lock lock(mutex_);

@@ -13,18 +13,20 @@
 
 namespace neuwerk::daemon {
 
+class Dns;
 class Status;
 
 class Threats final : public Component, public api::ThreatSource {
 public:
-	using Dependencies = Needs<ClusterNode, NamedSets, Feeds, Status>;
+	using Dependencies = Needs<ClusterNode, NamedSets, Feeds, Dns, Status>;
 	static constexpr Duration tick_period = std::chrono::milliseconds(500),
 				  save_period = std::chrono::seconds(10);
 	static constexpr std::size_t queue_limit_count = 8192; // different contacts in one period
 	static constexpr std::uint32_t backfill_limit_count = 10'000;
 	static constexpr int findings_format = 1;
 
-	Threats(Context &context, ClusterNode &cluster, NamedSets &sets, Feeds &feeds, Status &status);
+	Threats(Context &context, ClusterNode &cluster, NamedSets &sets, Feeds &feeds, Dns &dns,
+		Status &status);
 
 	Result<> start(Phase phase) override;
 	void stop() override;
@@ -47,6 +49,7 @@ private:
 	};
 	void check(const dataplane::TrafficEvent &event, std::uint64_t count);
 	void enqueue(Contact contact, std::uint64_t count);
+	[[nodiscard]] std::string group_of(const Contact &contact) const;
 	[[nodiscard]] std::vector<threats::Sighting> sightings_of(const Contact &contact) const;
 	void record(const threats::Sighting &sighting, const api::ThreatQuery &settings);
 	void backfill(const api::ThreatQuery &settings);
@@ -59,6 +62,7 @@ private:
 	ClusterNode &cluster_;
 	NamedSets &sets_;
 	Feeds &feeds_;
+	const Dns &dns_;
 	Status &status_;
 	// These four belong to the thread.
 	std::string backfilled_; // the digests of the threat feeds

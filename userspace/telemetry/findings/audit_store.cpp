@@ -71,8 +71,12 @@ bool is_wanted(const Finding &finding, const FindingQuery &query)
 			return network.contains(parse_address(source).value_or(Address()));
 		});
 	};
+	const auto has_destination = [&](const Network &network) {
+		const auto address = parse_address(finding.dst_ip.value_or(""));
+		return address && network.contains(*address);
+	};
 	const auto &name = finding.hostname ? finding.hostname : finding.sni ? finding.sni : finding.fqdn;
-	return passes(query.sources, has_source) &&
+	return passes(query.sources, has_source) && passes(query.destinations, has_destination) &&
 	       passes(query.names,
 		      [&](const std::string &entry) { return name && hosts::covers(entry, *name); }) &&
 	       passes(query.ports, [&](const auto &range) {

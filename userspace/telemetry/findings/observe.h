@@ -61,6 +61,7 @@ struct FindingQuery {
 	std::vector<Network> sources = {};
 	std::vector<std::string> names = {};                             // entries as in match.hosts
 	std::vector<std::pair<std::uint16_t, std::uint16_t>> ports = {}; // first to last
+	std::vector<Network> destinations = {};
 };
 
 struct GroupHits {
