@@ -1,4 +1,5 @@
 """Watches Cluster Info while members fail, and while a policy is rolled out to data planes."""
+import re
 import unittest
 
 from browser import EDITOR, Browser, Keys
@@ -29,11 +30,24 @@ class ClusterInfo(unittest.TestCase):
         browser.click("Cluster Info")
         browser.see("Cluster healthy", "1 voter", "3 of 3 up")
         browser.row(f"{leader.address}:9600", f"zone-{leader.number}", leader.ctl("status")["version"])
+        browser.see("No data plane has connected")
+        self.assertNotIn("knows no data plane", browser.text())
+        other.ctl("drain")
+        browser.row(f"{other.address}:9600", "drained")
         browser.evaluate(COUNT_MEMBERS_AT_EACH_CHANGE)
         leader.daemon.kill()
         browser.see("Cluster degraded", "0 voters")
         browser.row(f"zone-{leader.number}", "unreachable")
+        self.assertEqual(browser.evaluate("[...counts]"), [3])
+        browser.load("/")
+        browser.see(f"Missing: fw{leader.number}")
+        self.assertNotRegex(browser.text(), r"\d{30}")
+        browser.inspect("cluster-overview")
+        browser.click("Cluster Info")
+        browser.wait(lambda: (row := browser.find("tbody tr", f"fw{leader.number}", "unreachable")) and re.search("for at least [1-9]", row.text),
+                     "the time since the failure")
         browser.inspect("cluster")
+        browser.evaluate(COUNT_MEMBERS_AT_EACH_CHANGE)
         other.daemon.kill()
         browser.see("No leader")
         watched.daemon.kill()
@@ -59,6 +73,11 @@ class ClusterInfo(unittest.TestCase):
             browser.see("applied on 2 of 2 data planes")
         with Browser(nodes[0]) as browser:
             browser.log_in()
+            browser.see("This data plane enforces revision")
+            browser.inspect("data-plane")
+            for path, text in ("/policy/history", "ask the control plane"), ("/feeds", "from the control plane"), ("/", "Traffic by verdict"):
+                browser.go(path, text)
+                self.assertNotIn("Retry", browser.buttons())
             browser.click("Cluster Info")
             browser.see("Connected")
             browser.go("/policy/editor", "Change the policy on its control plane", f"tcp-{WEB}")
@@ -85,6 +104,11 @@ class FailoverPair(unittest.TestCase):
             browser.click("Show settings")
             browser.see(outcome)
         browser.see("10.0.0.253:9460", "<secrets.pair>")
+        browser.go("/operations")
+        browser.click("Start the capture")
+        browser.see("so far")
+        pair.first.stop()
+        browser.see("The capture ended early")
         self.assertEqual(browser.errors(), [])
 
 

@@ -25,6 +25,9 @@ export const protocolName = (number: number) => PROTOCOLS[number] ?? String(numb
 export const service = (protocol: string, port?: number | null) =>
 	port && !protocol.startsWith("icmp") ? `${protocol}/${port}` : protocol;
 
+export const firstFew = (texts: unknown[], count: number) =>
+	texts.slice(0, count).join(", ") + (texts.length > count ? ` and ${exact(texts.length - count)} more` : "");
+
 export function withUnit(value: number, unit: string) {
 	const power = Math.min(4, Math.floor(Math.log10(Math.max(1, value)) / 3));
 	return `${Number((value / 1000 ** power).toPrecision(3))} ${["", "k", "M", "G", "T"][power]}${unit}`;

@@ -1,12 +1,13 @@
 // Loads answers that sum up the cluster, and warns when they lack some nodes.
 import { type ApiError, get } from "../lib/api";
 import type { AuditFindings } from "../lib/api_types";
+import { firstFew } from "../lib/format";
 import { Notice } from "./states";
 
 export type Coverage = Partial<Pick<AuditFindings, "partial" | "node_errors">>;
 export type Envelope<T> = Coverage & { items: T[] };
 
-const SHOWN_ERRORS_MAX = 3;
+const NAMED_NODES_MAX = 3;
 
 /** The cluster's findings need a leader. Without one, this node's findings are better than none. */
 export const getFindings = <T extends Coverage>(path: string, query: string, signal: AbortSignal): Promise<T> =>
@@ -15,15 +16,23 @@ export const getFindings = <T extends Coverage>(path: string, query: string, sig
 		return { ...(await get<T>(`${path}/local${query}`, signal)), partial: true };
 	});
 
-export const PartialNotice = ({ answer }: { answer?: Coverage }) =>
-	answer?.partial ? (
+export function PartialNotice({ answer }: { answer?: Coverage }) {
+	if (!answer?.partial) return null;
+	const errors = (answer.node_errors ?? []).map((each) => ({ ...each, name: each.name || each.node_id }));
+	const names = errors.map(({ name }) => name);
+	return (
 		<Notice tone="warn">
-			This data is incomplete, because{" "}
-			{answer.node_errors?.[0]?.removed_at ? "a node was removed" : "not every node answered"}.
-			{answer.node_errors?.slice(0, SHOWN_ERRORS_MAX).map(({ node_id, error }) => (
-				<p key={node_id} class="muted small">
-					{node_id}: {error}
-				</p>
-			))}
+			This data is incomplete, because {errors[0]?.removed_at ? "a node was removed" : "not every node answered"}.
+			{errors.length > 0 && (
+				<details>
+					<summary>Missing: {firstFew(names, NAMED_NODES_MAX)}</summary>
+					{errors.map(({ node_id, name, error }) => (
+						<p key={node_id} class="muted small">
+							{name}: {error}
+						</p>
+					))}
+				</details>
+			)}
 		</Notice>
-	) : null;
+	);
+}

@@ -1,6 +1,8 @@
 // Shows the empty, loading and error states of a view, and the result of an action.
 import type { ComponentChildren } from "preact";
+import { capitalised } from "../lib/format";
 import type { Resource } from "../lib/resource";
+import { nodeRole } from "../lib/session";
 import { Store, useStore } from "../lib/store";
 import { Icon, type IconName } from "./icon";
 import type { Parent, Tone } from "./layout";
@@ -41,6 +43,9 @@ export const Empty = ({ icon, title, children }: Parent & { icon: IconName; titl
 /** Renders the data of a resource. After an error the last data stays visible below the message. */
 export function Loaded<T>({ resource, children }: { resource: Resource<T>; children(data: T): ComponentChildren }) {
 	const { data, error, reload } = resource;
+	// A data plane refuses what only its control plane has, and a retry would not change that.
+	if (nodeRole.value === "data-plane" && data === undefined && (error?.status === 403 || error?.status === 404))
+		return <Notice tone="info">{capitalised(error.message)}</Notice>;
 	return (
 		<>
 			{error && (

@@ -59,3 +59,11 @@ export function Table<T>({ label, rows, rowKey, columns, actions, empty, pageRow
 		</div>
 	);
 }
+
+/** Says that a list is cut, if it is. */
+export const CutNote = ({ shown, total }: { shown: number; total: number }) =>
+	shown < total ? (
+		<p class="muted small">
+			Only {exact(shown)} of {exact(total)} are listed.
+		</p>
+	) : null;

@@ -26,6 +26,9 @@ const REFRESH_MS = 1500;
 /** A row that was silent for this long counts as new. */
 const SILENCE_S = 30;
 
+/** The history also counts these as denied. */
+const OTHER_DENIALS = new Set(["blocked", "dropped"]);
+
 /** Puts new rows first and keeps the order of the others, so that rows do not swap places under the pointer. */
 function inStableOrder(rows: Row[], earlier: Row[]) {
 	const positions = new Map(earlier.map((row, index) => [row.key, index]));
@@ -63,7 +66,7 @@ function useRows(view: View) {
 			filterRows(
 				resource.data?.rows.map((row) => ({ ...row, labels })) ?? [],
 				problem ? [] : conditionsOf(filter),
-			).filter((row) => !verdict || row.verdict === verdict),
+			).filter((row) => !verdict || (OTHER_DENIALS.has(row.verdict) ? "denied" : row.verdict) === verdict),
 		[resource.data, filter, verdict, labels],
 	);
 	return {
@@ -83,9 +86,10 @@ function useRows(view: View) {
 function List({ view }: { view: View }) {
 	const { resource, rows, problem, verdict, limit, isPaused, isFiltered, togglePause, loadAll } = useRows(view);
 	const [opened, setOpened] = useState<Row>();
-	const isCut = (resource.data?.rows.length ?? 0) >= limit;
+	const loadedCount = resource.data?.rows.length ?? 0;
+	const isCut = resource.data?.isCut ?? loadedCount >= limit;
 	const empty = isFiltered ? (
-		<Empty icon="search" title="Nothing matches the filter">
+		<Empty icon="search" title={isCut ? "None of the loaded rows matches the filter" : "Nothing matches the filter"}>
 			<a href={view.path}>Clear the filter</a>
 		</Empty>
 	) : (
@@ -134,7 +138,7 @@ function List({ view }: { view: View }) {
 						<Badge tone="good">Live</Badge>
 					)}
 					{resource.data && plural(rows.length, "row") + (view.scope ?? "")}
-					{isCut && `. Only ${exact(limit)} were loaded.`}
+					{isCut && (loadedCount === limit ? `. Only ${exact(limit)} were loaded.` : ". Not all were loaded.")}
 					{isCut && limit < view.fullLimit && (
 						<button type="button" onClick={loadAll}>
 							Load up to {exact(view.fullLimit)}

@@ -4,7 +4,7 @@ import type { AuditFinding, HistoryPage } from "../../lib/api_types";
 import { compact, protocolName } from "../../lib/format";
 import { type Envelope, getFindings } from "../../ui/coverage";
 import { COLUMNS } from "./columns";
-import { type Condition, filterRows, requiredValue } from "./filter";
+import { type Condition, filterRows, isNetwork, requiredValue } from "./filter";
 import { historyRow } from "./history_rows";
 import { nameFields } from "./hostname";
 import { NO_SERVER_NAME, type Row, type View } from "./row";
@@ -108,7 +108,7 @@ async function rowsOfClient(client: string, findings: Row[], signal: AbortSignal
 
 export const DENIALS: View = {
 	path: "/activity",
-	title: "Denials",
+	title: "Denied or audited",
 	liveLimit: 500,
 	fullLimit: 10_000,
 	verdicts: { "": "All", denied: "Denied", audited: "Audited" },
@@ -131,12 +131,13 @@ export const DENIALS: View = {
 	],
 	async load(conditions, limit, signal) {
 		const host = requiredValue(conditions, "host");
-		const isName = /^[\w-]+(\.[\w-]+)*\.[a-z]+$/.test(host);
+		const isName = /^(\*\.)?([\w-]{1,63}\.)*[a-z][\w-]{0,62}$/.test(host);
 		const query = {
 			limit,
 			src_cidr: requiredValue(conditions, "client"),
 			dst_port: requiredValue(conditions, "port"),
 			host: isName ? host : null,
+			dst_cidr: isNetwork(host) ? host : null,
 		};
 		const types = [...POLICY_TYPES, ...Object.keys(OTHER_TYPES)].map((type) => `&finding_type=${type}`);
 		const answer = await getFindings<Envelope<AuditFinding>>(
@@ -145,6 +146,7 @@ export const DENIALS: View = {
 			signal,
 		);
 		const rows = answer.items.map(rowOf);
-		return { ...answer, rows: query.src_cidr ? await rowsOfClient(query.src_cidr, rows, signal) : rows };
+		const isCut = rows.length >= limit;
+		return { ...answer, isCut, rows: query.src_cidr ? await rowsOfClient(query.src_cidr, rows, signal) : rows };
 	},
 };

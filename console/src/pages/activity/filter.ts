@@ -19,7 +19,7 @@ const FIELDS: Record<string, (row: Row) => string[]> = {
 };
 
 /** The appliance keeps an international name in its ASCII form. */
-function asciiName(value: string) {
+export function asciiName(value: string) {
 	if (!/[^ -~]/.test(value)) return value;
 	try {
 		return value.replace(/[^*.].*/, (name) => new URL(`http://${name}`).hostname);
@@ -54,6 +54,13 @@ function bitsOf(address: string) {
 
 export const isNetwork = (value: string) => bitsOf(value.replace(/\/\d+$/, "")) !== "";
 
+/** Returns the test for the addresses of a network. A network can be a single address. */
+export function isInNetwork(network: string) {
+	const [first = "", length = 128] = network.split("/");
+	const prefix = bitsOf(first).slice(0, 1 + Number(length));
+	return (address: string) => bitsOf(address).startsWith(prefix);
+}
+
 /** The appliance resolves the labels of a search in the history. */
 export function problemOf(conditions: Condition[], takesLabels = false) {
 	for (const { key, value } of conditions) {
@@ -70,10 +77,7 @@ function textMatcher({ key, value }: Condition): (text: string) => boolean {
 	const ascii = asciiName(value);
 	if (!key) return (text) => text.includes(value) || text.includes(ascii);
 	if (value.startsWith("*.")) return (text) => text.endsWith(value.slice(1));
-	const [address = "", length] = value.split("/");
-	if (!length || !isNetwork(value)) return (text) => text === value;
-	const prefix = bitsOf(address).slice(0, 1 + Number(length));
-	return (text) => bitsOf(text).startsWith(prefix);
+	return isNetwork(value) ? isInNetwork(value) : (text) => text === value;
 }
 
 const allFields = (row: Row) => [

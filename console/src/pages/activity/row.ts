@@ -57,7 +57,12 @@ export interface View {
 	columns: Column<Row>[];
 	whenEmpty: string;
 	scope?: string;
-	load(conditions: Condition[], limit: number, signal: AbortSignal): Promise<Coverage & { rows: Row[] }>;
+	/** Without `isCut`, a list is cut if it has `limit` rows. */
+	load(
+		conditions: Condition[],
+		limit: number,
+		signal: AbortSignal,
+	): Promise<Coverage & { rows: Row[]; isCut?: boolean }>;
 }
 
 const urlOf = ({ hostname, address, port }: Row, path: string) =>

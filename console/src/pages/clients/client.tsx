@@ -1,17 +1,19 @@
-// Shows what one client did in a period: its timeline, destinations and denials.
+// Shows what one client did in a period: its timeline and destinations, and whether it is blocked.
 import { nowMs, withQuery, write } from "../../lib/api";
-import type { Client, ClientDestination, ClientStep, ClientSummary } from "../../lib/api_types";
+import type { Block, Client, ClientDestination, ClientStep, ClientSummary } from "../../lib/api_types";
 import { capitalised, dateAndTime, duration, exact, withUnit } from "../../lib/format";
 import { useGet } from "../../lib/resource";
 import { isAdmin, mayWritePolicy } from "../../lib/session";
 import { PartialNotice } from "../../ui/coverage";
 import { FormButton } from "../../ui/dialog";
 import { Field } from "../../ui/form";
-import { Badge, Card, Page, Stat } from "../../ui/layout";
+import { Badge, Card, Page, Stat, Time } from "../../ui/layout";
 import { PeriodPicker, usePeriod } from "../../ui/period";
 import { Scale } from "../../ui/scale";
 import { Empty, Loaded, Notice } from "../../ui/states";
 import { Table } from "../../ui/table";
+import { UserName } from "../../ui/user_name";
+import { isInNetwork } from "../activity/filter";
 import { Hostname } from "../activity/hostname";
 import { BlockButton } from "../blocks";
 
@@ -54,7 +56,28 @@ function Timeline({ address, timeline, step_s }: ClientSummary & { address: stri
 	);
 }
 
-function Destinations({ title, address, rows }: { title: string; address: string; rows: ClientDestination[] }) {
+function BlockNotice({ address }: { address: string }) {
+	const covers = (networks: string[]) => networks.some((network) => isInNetwork(network)(address));
+	const block = useGet<Block[]>("blocks", REFRESH_MS).data?.find(
+		({ network, also_covers = [], exempt }) => covers([network, ...also_covers]) && !covers(exempt),
+	);
+	if (!block) return null;
+	return (
+		<Notice tone="warn">
+			This client is blocked. The <a href="/blocks">block of {block.network}</a> by <UserName subject={block.by} /> ends{" "}
+			<Time at={block.until} />.{block.reason && ` Reason: ${block.reason}`}
+		</Notice>
+	);
+}
+
+interface ListProps {
+	title: string;
+	address: string;
+	rows: ClientDestination[];
+	isComplete: boolean;
+}
+
+function Destinations({ title, address, rows, isComplete }: ListProps) {
 	const period = usePeriod();
 	const link = ({ name, name_source, verdict, direction }: ClientDestination) => (
 		<Hostname source={name_source}>
@@ -73,6 +96,12 @@ function Destinations({ title, address, rows }: { title: string; address: string
 				};
 	return (
 		<Card title={title}>
+			{!isComplete && (
+				<Notice tone="info">
+					Only the top {exact(rows.length)} are listed. Choose a shorter period, or see{" "}
+					<a href={withQuery("/activity/history", { q: `client=${address}`, ...period })}>the history</a>.
+				</Notice>
+			)}
 			<Table
 				label={title}
 				rows={rows}
@@ -121,6 +150,7 @@ export function ClientPage({ address }: { address: string }) {
 	);
 	return (
 		<Page title={client?.name || address} note={note} actions={actions}>
+			<BlockNotice address={address} />
 			<div class="row">
 				<PeriodPicker />
 			</div>
@@ -144,8 +174,18 @@ export function ClientPage({ address }: { address: string }) {
 						>
 							<Timeline {...data} address={address} />
 						</Card>
-						<Destinations title="Destinations" address={address} rows={data.destinations} />
-						<Destinations title="Denials" address={address} rows={data.denials} />
+						<Destinations
+							title="Destinations"
+							address={address}
+							rows={data.destinations}
+							isComplete={data.destinations_complete}
+						/>
+						<Destinations
+							title="Denied or audited"
+							address={address}
+							rows={data.denials}
+							isComplete={data.denials_complete}
+						/>
 					</>
 				)}
 			</Loaded>

@@ -1,27 +1,50 @@
 // Lists the clients in the history, or shows the one in the URL.
-import type { ListedClient } from "../../lib/api_types";
+import { useEffect } from "preact/hooks";
+import { withQuery } from "../../lib/api";
+import type { ListedClient, ClientList as Listing } from "../../lib/api_types";
 import { exact } from "../../lib/format";
 import { useGet } from "../../lib/resource";
-import { useParameter, useUrl } from "../../lib/router";
-import { type Envelope, PartialNotice } from "../../ui/coverage";
+import { navigate, useParameter, useUrl } from "../../lib/router";
+import { PartialNotice } from "../../ui/coverage";
 import { Page, Time } from "../../ui/layout";
 import { Search } from "../../ui/search";
-import { Empty, Loaded } from "../../ui/states";
+import { Empty, Loaded, Notice } from "../../ui/states";
 import { Table } from "../../ui/table";
-import { isNetwork } from "../activity/filter";
+import { isInNetwork, isNetwork } from "../activity/filter";
 import { ClientPage } from "./client";
 
+const isRange = (text: string) => text.includes("/") && isNetwork(text);
+
+/** The history also has the clients that the list leaves out. */
+const NoClients = ({ search }: { search: string }) => (
+	<Empty icon="client" title={search ? "No recent client matches" : "No recent clients"}>
+		{isRange(search) ? (
+			<a href={withQuery("/activity/history", { q: `client=${search}` })}>Search the history for {search}</a>
+		) : (
+			isNetwork(search) && <a href={`/clients/${search}`}>Open {search}</a>
+		)}
+	</Empty>
+);
+
 function ClientList() {
-	const clients = useGet<Envelope<ListedClient>>("clients", 15_000);
+	const clients = useGet<Listing>("clients", 15_000);
 	const search = useParameter("q").trim().toLowerCase();
 	const matches = ({ address, label, workload, group }: ListedClient) =>
-		`${address} ${label} ${workload} ${group}`.toLowerCase().includes(search);
+		isRange(search)
+			? isInNetwork(search)(address)
+			: `${address} ${label} ${workload} ${group}`.toLowerCase().includes(search);
 	return (
 		<Page title="Clients" note="These machines were active most recently.">
 			<div class="row">
-				<Search placeholder="Search by address, label, pod or group" />
+				<Search placeholder="Search by address, network, label, pod or group" />
 			</div>
 			<PartialNotice answer={clients.data} />
+			{clients.data?.items_complete === false && (
+				<Notice tone="info">
+					Only the {exact(clients.data.items.length)} most recent clients were loaded. Enter the whole address of
+					another one to open it.
+				</Notice>
+			)}
 			<div class="card">
 				<Loaded resource={clients}>
 					{({ items }) => (
@@ -40,11 +63,7 @@ function ClientList() {
 								Records: (client) => exact(client.records),
 								"Last seen": (client) => <Time at={client.last_ms / 1000} />,
 							}}
-							empty={
-								<Empty icon="client" title="No recent clients">
-									{isNetwork(search) && <a href={`/clients/${search}`}>Open {search}</a>}
-								</Empty>
-							}
+							empty={<NoClients search={search} />}
 						/>
 					)}
 				</Loaded>
@@ -54,6 +73,9 @@ function ClientList() {
 }
 
 export function Clients() {
-	const [, , address] = useUrl().pathname.split("/");
-	return address ? <ClientPage key={address} address={address} /> : <ClientList />;
+	const [, , address, length] = useUrl().pathname.split("/");
+	useEffect(() => {
+		if (length) navigate(withQuery("/clients", { q: `${address}/${length}` }), "replaceState");
+	}, [address, length]);
+	return address && !length ? <ClientPage key={address} address={address} /> : <ClientList />;
 }

@@ -37,7 +37,7 @@ function RolloutNotice({ stage, stages, percent, waiting, blocked }: Rollout) {
 const progressOf = ({ version, rollout, nodes, incomplete, warnings = [] }: DeliveryProgress) => (
 	<>
 		{rollout && <RolloutNotice {...rollout} />}
-		<Warnings texts={[incomplete, ...warnings]} />
+		<Warnings texts={[incomplete, ...(nodes.total ? warnings : [])]} />
 		{nodes.total ? (
 			<label>
 				Revision {version} is applied on {exact(nodes.applied)} of {plural(nodes.total, "data plane")}.

@@ -50,7 +50,7 @@ const state = ({ connected, status, drained, away_ms }: ClusterInfoNode) => (
 		<Badge tone={connected ? (status === "active" ? "good" : "warn") : "bad"}>
 			{connected ? status : "unreachable"}
 		</Badge>{" "}
-		{away_ms !== undefined && <span class="muted small">for {duration(away_ms / 1000)}</span>}{" "}
+		{away_ms !== undefined && <span class="muted small">for at least {duration(away_ms / 1000)}</span>}{" "}
 		{drained && <Badge tone="warn">drained</Badge>}
 	</>
 );

@@ -1,11 +1,11 @@
 // Draws packets per second by verdict with uPlot.
-import type { TrafficHistory } from "../../lib/api_types";
 import "uplot/dist/uPlot.min.css";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
 import { compact } from "../../lib/format";
 import { useStore } from "../../lib/store";
 import { isDark } from "../../lib/theme";
+import type { Traffic } from "./history";
 
 const SERIES = [
 	{ key: "allowed", title: "Allowed", colour: "--chart-good" },
@@ -18,14 +18,14 @@ const SPAN_MIN_S = 60;
 const clockTime = (seconds: number) => new Date(seconds * 1000).toTimeString().slice(0, 8);
 
 /** A missing step means that neuwerkd was down. It becomes a gap in the lines. */
-function ratesOf({ items, step_s }: TrafficHistory): uPlot.AlignedData {
+function ratesOf({ items }: Traffic): uPlot.AlignedData {
 	const points = items.flatMap((step, index) => {
-		const hasGap = (items[index + 1]?.time ?? 0) > step.time + step_s;
-		return [{ time: step.time, step }, ...(hasGap ? [{ time: step.time + step_s, step: null }] : [])];
+		const hasGap = (items[index + 1]?.time ?? 0) > step.time + step.lengthS;
+		return [{ time: step.time, step }, ...(hasGap ? [{ time: step.time + step.lengthS, step: null }] : [])];
 	});
 	return [
 		points.map(({ time }) => time),
-		...SERIES.map(({ key }) => points.map(({ step }) => step && step[key] / step_s)),
+		...SERIES.map(({ key }) => points.map(({ step }) => step && step[key] / step.lengthS)),
 	];
 }
 
@@ -76,7 +76,7 @@ function optionsFor(box: HTMLElement, onCursor: (index?: number | null) => void)
 	};
 }
 
-export function TrafficChart({ history }: { history: TrafficHistory }) {
+export function TrafficChart({ history }: { history: Traffic }) {
 	const box = useRef<HTMLDivElement>(null);
 	const plot = useRef<uPlot>(null);
 	const [cursor, setCursor] = useState<number | null | undefined>(null);

@@ -1,6 +1,6 @@
 // Answers the first questions of an incident: is the node ready, what passes, what is denied, and what changed last.
 import { withQuery } from "../../lib/api";
-import type { DeniedCount, NodeDrain, NodeStatus, OwnNode, Talker, TrafficHistory } from "../../lib/api_types";
+import type { DeniedCount, NodeDrain, NodeStatus, OwnNode, Talker } from "../../lib/api_types";
 import { compact, exact, identifierAsWords, withUnit } from "../../lib/format";
 import { useGet } from "../../lib/resource";
 import { setParameters, useParameter } from "../../lib/router";
@@ -12,11 +12,11 @@ import { Empty, Headline, Loaded } from "../../ui/states";
 import { UserName } from "../../ui/user_name";
 import { ClusterSummary } from "../cluster/cluster_info";
 import { PairSummary } from "../cluster/pair";
-import { useRevisions } from "../policy/status";
+import { useEnforcedRevision, useRevisions } from "../policy/status";
 import { TrafficChart } from "./chart";
 import { DrainButton, DrainSummary } from "./drain";
 import { FirstSteps } from "./first_steps";
-import { RANGES_S, type Range, REFRESH_MS, useHistory } from "./history";
+import { RANGES_S, type Range, REFRESH_MS, type Traffic, useHistory } from "./history";
 import { ConvertedOpenings, Readiness } from "./readiness";
 
 const RANKING_ROWS = 5;
@@ -33,7 +33,7 @@ function Ranking({ rows, isTraffic }: { rows: Ranked[]; isTraffic?: boolean }) {
 	if (!largest) return <Empty icon="good" title="None in this period" />;
 	return (
 		<ol class={`ranking ${isTraffic ? "info" : "bad"}`}>
-			{rows.slice(0, RANKING_ROWS).map(({ name, count, href }) => (
+			{rows.map(({ name, count, href }) => (
 				<li key={href ?? name} style={{ "--share": `${(100 * count) / largest.count}%` }} title={name}>
 					{href ? (
 						<a class="truncate" href={href}>
@@ -50,7 +50,10 @@ function Ranking({ rows, isTraffic }: { rows: Ranked[]; isTraffic?: boolean }) {
 }
 
 function TopTalkers({ range }: { range: Range }) {
-	const talkers = useGet<Envelope<Talker>>(withQuery("traffic/talkers", { range }), 3 * REFRESH_MS);
+	const talkers = useGet<Envelope<Talker>>(
+		withQuery("traffic/talkers", { range, limit: RANKING_ROWS }),
+		3 * REFRESH_MS,
+	);
 	return (
 		<Card title="Top talkers">
 			{talkers.error?.status === 409 ? (
@@ -97,7 +100,7 @@ function ClientRankings({ range }: { range: Range }) {
 	);
 }
 
-function dropReasons({ items }: TrafficHistory): Ranked[] {
+function dropReasons({ items }: Traffic): Ranked[] {
 	const totals = new Map<string, number>();
 	for (const [verdict, count] of items.flatMap((step) => Object.entries(step.verdicts)))
 		if (/^(denied|dropped)_/.test(verdict)) totals.set(verdict, count + (totals.get(verdict) ?? 0));
@@ -125,13 +128,23 @@ const LastChange = () => (
 	</Loaded>
 );
 
-function Totals({ history, status, range }: { history?: TrafficHistory; status?: NodeStatus; range: Range }) {
+/** A data plane has no history of the policy. */
+function DeliveredPolicy() {
+	const revision = useEnforcedRevision();
+	return (
+		<Headline tone={revision ? "info" : "warn"} title="Policy from the control plane">
+			{revision ? `This data plane enforces revision ${revision}.` : "This data plane has received none yet."}
+		</Headline>
+	);
+}
+
+function Totals({ history, status, range }: { history?: Traffic; status?: NodeStatus; range: Range }) {
 	const total = (key: "allowed" | "denied" | "denied_queries") =>
 		history && compact(history.items.reduce((sum, step) => sum + step[key], 0));
 	const last = history?.items.at(-1);
 	return (
 		<div class="grid dense">
-			<Stat label="Throughput" value={history && last && withUnit((8 * last.allowed_bytes) / history.step_s, "bit/s")}>
+			<Stat label="Throughput" value={last && withUnit((8 * last.allowed_bytes) / last.lengthS, "bit/s")}>
 				both directions
 			</Stat>
 			<Stat label="Active flows" value={status?.dataplane && exact(status.dataplane.active_flows)}>
@@ -178,9 +191,7 @@ export function Overview() {
 				<DrainSummary drain={drain} />
 				{isInPair && <PairSummary />}
 				{nodeRole.value === "member" && <ClusterSummary />}
-				<div class="card">
-					<LastChange />
-				</div>
+				<div class="card">{nodeRole.value === "data-plane" ? <DeliveredPolicy /> : <LastChange />}</div>
 			</div>
 			<PartialNotice answer={history.data} />
 			<Totals history={history.data} status={status.data} range={range} />

@@ -1,11 +1,13 @@
-// Says whether this node is ready, or which checks fail and why, and which openings an upgrade has kept.
+// Says whether this node is ready, or which checks fail or warn and why, and which openings an upgrade has kept.
 import type { NodeStatus } from "../../lib/api_types";
 import { capitalised, identifierAsWords } from "../../lib/format";
 import type { Resource } from "../../lib/resource";
 import { Headline, Loaded, Notice } from "../../ui/states";
 
+const CONVERTED = "policy_converted";
+
 function Checks({ ready, checks }: NodeStatus) {
-	const failing = checks.filter((check) => !check.ok);
+	const failing = checks.filter((check) => !check.ok || check.warning).sort((a, b) => Number(a.ok) - Number(b.ok));
 	if (ready && !failing.length)
 		return (
 			<Headline tone="good" title="Ready">
@@ -18,7 +20,7 @@ function Checks({ ready, checks }: NodeStatus) {
 		<Headline tone={ready ? "warn" : "bad"} title={ready ? "Ready, with warnings" : "Not ready"}>
 			{failing.map(({ name, detail }) => (
 				<p key={name}>
-					<strong>{identifierAsWords(name)}:</strong> {detail}
+					<strong>{identifierAsWords(name)}:</strong> {name === CONVERTED ? "see the notice above" : detail}
 				</p>
 			))}
 		</Headline>
@@ -26,7 +28,7 @@ function Checks({ ready, checks }: NodeStatus) {
 }
 
 export function ConvertedOpenings({ status }: { status?: NodeStatus }) {
-	const detail = status?.checks.find(({ name }) => name === "policy_converted")?.detail;
+	const detail = status?.checks.find(({ name }) => name === CONVERTED)?.detail;
 	if (!detail) return null;
 	return (
 		<Notice tone="warn">

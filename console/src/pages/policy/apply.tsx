@@ -72,8 +72,11 @@ async function apply(text: string, revision: number, reviewed: PolicyDiagnostic[
 		(headers.get("x-neuwerk-activation") === "pending" && "this node");
 	// The user has already read the warnings of the review.
 	const warning = reviewed
-		.reduce((rest, problem) => rest.replace(problem.message, ""), headers.get("x-neuwerk-warning") ?? "")
-		.replace(/^[, ]+/, "");
+		.reduce(
+			(rest, problem) => rest.replace(`, ${problem.message}, `, ", "),
+			`, ${headers.get("x-neuwerk-warning") ?? ""}, `,
+		)
+		.slice(2, -2);
 	if (lagging) toast(`${subject} is stored, but not yet enforced by ${lagging}.`, "warn");
 	else if (headers.has("x-neuwerk-unchanged")) toast("The policy is unchanged, so there is no new revision.", "info");
 	else

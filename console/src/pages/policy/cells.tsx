@@ -1,7 +1,7 @@
 // Renders the selectors and the action of a rule.
 import type { Mapping } from "../../document/values";
 import { nowMs } from "../../lib/api";
-import { capitalised, exact } from "../../lib/format";
+import { capitalised, firstFew } from "../../lib/format";
 import { Badge, Time } from "../../ui/layout";
 import { type Kind, RULE, termsOf } from "./table/fields";
 
@@ -23,8 +23,7 @@ function valueText(value: unknown): string {
 		if (typeof each === "boolean") return each ? "yes" : "no";
 		return String(each).includes("-----BEGIN") ? "(certificate)" : each;
 	});
-	const hidden = values.length - SHOWN_VALUES_MAX;
-	return values.slice(0, SHOWN_VALUES_MAX).join(", ") + (hidden > 0 ? ` and ${exact(hidden)} more` : "");
+	return firstFew(values, SHOWN_VALUES_MAX);
 }
 
 const Expiry = ({ at }: { at: string }) => (

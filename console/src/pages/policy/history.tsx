@@ -16,6 +16,8 @@ import { loadSource } from "./draft";
 import { Effect, TextDiff } from "./review";
 import { ChangesAfter, rollBack, SourceNotice, useRevisions } from "./status";
 
+const KEPT_REVISIONS = 50;
+
 function Changes({ revision, previous }: { revision: number; previous?: number }) {
 	const texts = useLoad(`${previous}-${revision}`, (signal) =>
 		Promise.all([previous ? loadSource(signal, previous) : null, loadSource(signal, revision)]),
@@ -100,6 +102,9 @@ export function History() {
 					/>
 				)}
 			</Loaded>
+			{(revisions.data?.length ?? 0) >= KEPT_REVISIONS && (
+				<p class="muted small">The appliance keeps only the last {KEPT_REVISIONS} revisions.</p>
+			)}
 			{shown > 0 && revisions.data && (
 				<Changes revision={shown} previous={revisions.data.find((row) => row.revision < shown)?.revision} />
 			)}

@@ -11,7 +11,7 @@ import { Dialog } from "../../ui/dialog";
 import { Segments } from "../../ui/form";
 import { Card, Time } from "../../ui/layout";
 import { Empty, Loaded, Warnings } from "../../ui/states";
-import { Table } from "../../ui/table";
+import { CutNote, Table } from "../../ui/table";
 import { ProposalReview } from "./apply";
 import { RuleLink } from "./rule_link";
 import { useCurrentRevision } from "./status";
@@ -135,10 +135,11 @@ const UnusedRules = ({ unused = [], unused_total = 0 }: PolicyProposal) => (
 			}}
 			empty={<Empty icon="good" title="No rule is known to be unused" />}
 		/>
+		<CutNote shown={unused.length} total={unused_total} />
 	</Card>
 );
 
-const SkippedTraffic = ({ skipped }: PolicyProposal) => (
+const SkippedTraffic = ({ skipped, skipped_total }: PolicyProposal) => (
 	<Card title="Traffic without a suggestion">
 		<Table
 			label="Traffic without a suggestion"
@@ -151,6 +152,7 @@ const SkippedTraffic = ({ skipped }: PolicyProposal) => (
 				Reason: (row) => row.reason,
 			}}
 		/>
+		<CutNote shown={skipped.length} total={skipped_total} />
 	</Card>
 );
 

@@ -108,10 +108,11 @@ const nodeProperties = ({ version, ports, mode, snat }: NodeStatus) => (
 const checkList = ({ checks }: NodeStatus) => (
 	<Properties
 		entries={Object.fromEntries(
-			checks.map(({ name, ok, detail }) => [
+			checks.map(({ name, ok, warning, detail }) => [
 				identifierAsWords(name),
 				<>
-					<Badge tone={ok ? "good" : "bad"}>{ok ? "ok" : "fails"}</Badge> {detail}
+					{warning ? <Badge tone="warn">warns</Badge> : <Badge tone={ok ? "good" : "bad"}>{ok ? "ok" : "fails"}</Badge>}{" "}
+					{detail}
 				</>,
 			]),
 		)}

@@ -13,6 +13,8 @@ import { Time } from "../../ui/layout";
 import { Search } from "../../ui/search";
 import { Empty, Loaded, Notice } from "../../ui/states";
 import { Table } from "../../ui/table";
+import { asciiName } from "../activity/filter";
+import { useLabels } from "../activity/labels";
 import { pageOf } from "../feeds/feed";
 import { rankOf, SEVERITIES, Severity } from "./severity";
 import { SilenceDialog } from "./silences";
@@ -20,23 +22,35 @@ import { SilenceDialog } from "./silences";
 const LOADED_MAX = 2000;
 const LAYERS = { dns: "DNS query", tls: "TLS name", l4: "Address" };
 
+/** A finding names at most this many clients. */
+const SAMPLE_COUNT = 8;
+
+type Finding = ThreatFinding & { labels: string[] };
+
+/** A finding of an earlier release does not say whether its traffic passed. */
+function earlierOutcome({ audited, reached }: ThreatFinding) {
+	if (audited) return `${reached ? "reached" : "resolved"} earlier, in audit mode`;
+	return audited === undefined ? "earlier traffic" : "earlier denial";
+}
+
 const keyOf = (finding: ThreatFinding) =>
 	JSON.stringify([finding.indicator, finding.observation_layer, finding.match_source, finding.source_group]);
 
-const COLUMNS: Record<string, (finding: ThreatFinding) => ComponentChildren> = {
+const COLUMNS: Record<string, (finding: Finding) => ComponentChildren> = {
 	Severity: (finding) => <Severity name={finding.severity} />,
 	Indicator: (finding) => <strong>{finding.indicator}</strong>,
-	Layer: ({ observation_layer, match_source }) => (
+	Layer: (finding) => (
 		<>
-			<span class="nowrap">{LAYERS[observation_layer]}</span>
-			{match_source === "backfill" && <p class="muted small">earlier denial</p>}
+			<span class="nowrap">{LAYERS[finding.observation_layer]}</span>
+			{finding.match_source === "backfill" && <p class="muted small">{earlierOutcome(finding)}</p>}
 		</>
 	),
 	Group: (finding) => finding.source_group || null,
-	Clients: ({ sample_src_ips, sample_workloads }) => (
+	Clients: ({ sample_src_ips = [], sample_workloads = [], labels }) => (
 		<>
-			{sample_src_ips?.join(", ") || "–"}
-			<p class="muted small">{sample_workloads?.join(", ")}</p>
+			{sample_src_ips.join(", ") || "–"}
+			{sample_src_ips.length >= SAMPLE_COUNT && " and perhaps others"}
+			<p class="muted small">{[...labels, ...sample_workloads].join(", ")}</p>
 		</>
 	),
 	Feeds: ({ feed_hits, indicator }) =>
@@ -50,19 +64,21 @@ const COLUMNS: Record<string, (finding: ThreatFinding) => ComponentChildren> = {
 };
 
 /** The order ignores the last contact, so that rows do not swap places under the pointer. */
-function shownOf(findings: ThreatFinding[], search: string) {
+function shownOf(findings: ThreatFinding[], search: string, labels: Record<string, string> = {}) {
 	const words = search.toLowerCase().split(/\s+/);
 	const matches = ({
 		indicator,
 		source_group,
 		sample_src_ips = [],
 		sample_workloads = [],
+		labels,
 		feed_hits,
-	}: ThreatFinding) => {
-		const text = `${indicator} ${source_group} ${sample_src_ips} ${sample_workloads} ${feed_hits.map((hit) => hit.feed)}`;
-		return words.every((word) => text.toLowerCase().includes(word));
+	}: Finding) => {
+		const text = `${indicator} ${source_group} ${sample_src_ips} ${sample_workloads} ${labels} ${feed_hits.map((hit) => hit.feed)}`;
+		return words.every((word) => [word, asciiName(word)].some((each) => text.toLowerCase().includes(each)));
 	};
 	return findings
+		.map((each) => ({ ...each, labels: (each.sample_src_ips ?? []).flatMap((client) => labels[client] ?? []) }))
 		.filter(matches)
 		.sort(
 			(a, b) =>
@@ -95,6 +111,7 @@ export function Findings() {
 	const findings = useLoad(query, (signal) => getFindings<ThreatFindings>("threats/findings", query, signal), {
 		everyMs: 3000,
 	});
+	const labels = useLabels();
 	const [silencing, setSilencing] = useState<ThreatFinding>();
 	const silenceButton = (finding: ThreatFinding) => (
 		<button type="button" onClick={() => setSilencing(finding)}>
@@ -104,7 +121,7 @@ export function Findings() {
 	return (
 		<>
 			<div class="row">
-				<Search placeholder="Search by indicator, group, client, workload or feed" />
+				<Search placeholder="Search by indicator, group, client, label, workload or feed" />
 				<Segments
 					label="Severity"
 					options={{ "": "All", ...SEVERITIES }}
@@ -119,9 +136,9 @@ export function Findings() {
 			<div class="card">
 				<Loaded resource={findings}>
 					{({ items, disabled }) => (
-						<Table
+						<Table<Finding>
 							label="Threat findings"
-							rows={shownOf(items, search)}
+							rows={shownOf(items, search, labels)}
 							rowKey={keyOf}
 							columns={COLUMNS}
 							actions={mayWritePolicy() && silenceButton}
