@@ -168,6 +168,10 @@ class Clients(ConsoleTest):
         for client in clients:
             self.appliance.client.run("ip", "address", "add", f"{client}/24", "dev", "eth0", check=True)
             passes(self.appliance, Visit(client, "updates.example.com", 443))
+        browser.go("/activity?q=updates.example.com")
+        browser.open_row("updates.example.com", "+≥7")
+        browser.see("and perhaps others")
+        browser.go("/nowhere", "Page not found")
         for client in (clients[1], clients[-1]):
             browser.go(f"/activity?q=client={client}")
             browser.open_row("updates.example.com", client)

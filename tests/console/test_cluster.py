@@ -33,7 +33,7 @@ class ClusterInfo(unittest.TestCase):
         browser.see("No data plane has connected")
         self.assertNotIn("knows no data plane", browser.text())
         other.ctl("drain")
-        browser.row(f"{other.address}:9600", "drained")
+        self.assertNotIn("active", browser.row(f"{other.address}:9600", "drained").text)
         browser.evaluate(COUNT_MEMBERS_AT_EACH_CHANGE)
         leader.daemon.kill()
         browser.see("Cluster degraded", "0 voters")
@@ -46,6 +46,7 @@ class ClusterInfo(unittest.TestCase):
         browser.click("Cluster Info")
         browser.wait(lambda: (row := browser.find("tbody tr", f"fw{leader.number}", "unreachable")) and re.search("for at least [1-9]", row.text),
                      "the time since the failure")
+        browser.see(f"fw{leader.number}, node ")
         browser.inspect("cluster")
         browser.evaluate(COUNT_MEMBERS_AT_EACH_CHANGE)
         other.daemon.kill()

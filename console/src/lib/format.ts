@@ -28,6 +28,11 @@ export const service = (protocol: string, port?: number | null) =>
 export const firstFew = (texts: unknown[], count: number) =>
 	texts.slice(0, count).join(", ") + (texts.length > count ? ` and ${exact(texts.length - count)} more` : "");
 
+/** A finding names at most this many of its clients. */
+export const SAMPLE_COUNT = 8;
+export const sampleOf = (clients: string[]) =>
+	clients.join(", ") + (clients.length < SAMPLE_COUNT ? "" : " and perhaps others");
+
 export function withUnit(value: number, unit: string) {
 	const power = Math.min(4, Math.floor(Math.log10(Math.max(1, value)) / 3));
 	return `${Number((value / 1000 ** power).toPrecision(3))} ${["", "k", "M", "G", "T"][power]}${unit}`;

@@ -1,7 +1,7 @@
 // Renders the cells that all views of the Activity page share.
 import { get, withQuery } from "../../lib/api";
 import type { DnsExplanation } from "../../lib/api_types";
-import { capitalised, service } from "../../lib/format";
+import { capitalised, SAMPLE_COUNT, service } from "../../lib/format";
 import { useLoad } from "../../lib/resource";
 import { Badge, Time } from "../../ui/layout";
 import type { Column } from "../../ui/virtual_table";
@@ -51,7 +51,8 @@ function Verdict({ row }: { row: Row }) {
 
 export const serviceOf = (row: Row) => service(row.protocol, row.port);
 export const destinationOf = (row: Row) => (row.isInbound ? row.clients[0] : row.hostname || row.address) || "unknown";
-const firstOf = (texts: string[]) => (texts.length > 1 ? `${texts[0]} +${texts.length - 1}` : (texts[0] ?? "–"));
+const firstOf = ([first = "–", ...others]: string[]) =>
+	others.length ? `${first} +${others.length + 1 < SAMPLE_COUNT ? "" : "≥"}${others.length}` : first;
 const clientsOf = ({ clients, isInbound, address }: Row) => (isInbound ? address : firstOf(clients));
 
 const clientCell = ({ clients, isInbound, address, workloads = [], labels = {} }: Row) => (

@@ -1,7 +1,7 @@
 // Lists denied and audited traffic from the findings, which have one entry for each group and destination.
 import { get, withQuery } from "../../lib/api";
 import type { AuditFinding, HistoryPage } from "../../lib/api_types";
-import { compact, protocolName } from "../../lib/format";
+import { compact, protocolName, SAMPLE_COUNT } from "../../lib/format";
 import { type Envelope, getFindings } from "../../ui/coverage";
 import { COLUMNS } from "./columns";
 import { type Condition, filterRows, isNetwork, requiredValue } from "./filter";
@@ -18,8 +18,6 @@ const OTHER_TYPES: Record<string, Pick<Row, "verdict" | "detail">> = {
 	tls_deny: { verdict: "denied", detail: "The TLS server name did not match the address." },
 };
 
-/** A finding lists at most this many of its clients. */
-const SAMPLE_COUNT = 8;
 const HISTORY_ROWS = 1000;
 
 function nameSourceOf({ hostname, sni, fqdn_resolved_by = [], sample_src_ips }: AuditFinding) {

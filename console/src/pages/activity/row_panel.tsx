@@ -1,7 +1,7 @@
 // Explains one row in a side panel, and offers to allow or block its traffic.
 import { useState } from "preact/hooks";
 import { withQuery } from "../../lib/api";
-import { capitalised } from "../../lib/format";
+import { capitalised, sampleOf } from "../../lib/format";
 import { isAdmin, mayWritePolicy } from "../../lib/session";
 import { Dialog } from "../../ui/dialog";
 import { Select } from "../../ui/form";
@@ -78,7 +78,7 @@ function OutboundPanel({ row, onClose }: Props) {
 		<Dialog title={hostname || address || "Unknown destination"} isPanel onClose={onClose}>
 			<p class="muted">
 				{capitalised(row.verdict)} <Time at={row.timeS} />: {address ? `${serviceOf(row)} to ${address}` : "DNS query"}{" "}
-				from {row.clients.join(", ") || "an unknown client"}. {!row.reason && capitalised(row.detail)}
+				from {sampleOf(row.clients) || "an unknown client"}. {!row.reason && capitalised(row.detail)}
 			</p>
 			<NameOrigin row={row} />
 			{workloads && <Properties entries={{ Workloads: workloads }} />}

@@ -77,5 +77,6 @@ export function Clients() {
 	useEffect(() => {
 		if (length) navigate(withQuery("/clients", { q: `${address}/${length}` }), "replaceState");
 	}, [address, length]);
-	return address && !length ? <ClientPage key={address} address={address} /> : <ClientList />;
+	if (length) return null;
+	return address ? <ClientPage key={address} address={address} /> : <ClientList />;
 }

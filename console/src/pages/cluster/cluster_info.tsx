@@ -14,12 +14,19 @@ import { Raft, RaftHealth } from "./raft";
 type Info = RaftInfo | FabricInfo;
 const isRaft = (info: Info): info is RaftInfo => info.nodes?.length > 0;
 
+/** A warning has the id of a member, which the commands take. The tables have its name. */
+const withNames = (warning: string, info: Info) =>
+	(isRaft(info) ? info.nodes : []).reduce(
+		(text, { uuid, name }) => (name ? text.replace(`node ${uuid}`, () => `${name}, node ${uuid}`) : text),
+		warning,
+	);
+
 const sections = (info: Info) => (
 	<>
 		{info.pair && <PairCard {...info.pair} />}
 		{isRaft(info) && <Raft info={info} />}
 		{info.records && <Leaderless {...info.records} />}
-		<Warnings texts={info.warnings} />
+		<Warnings texts={info.warnings?.map((warning) => withNames(warning, info))} />
 		{info.fabrics?.map((fabric) => (
 			<FabricCard key={fabric.name} {...fabric} />
 		))}

@@ -47,9 +47,9 @@ export function RaftHealth({ leader, nodes, voters_connected, quorum }: ClusterI
 
 const state = ({ connected, status, drained, away_ms }: ClusterInfoNode) => (
 	<>
-		<Badge tone={connected ? (status === "active" ? "good" : "warn") : "bad"}>
-			{connected ? status : "unreachable"}
-		</Badge>{" "}
+		{!connected && <Badge tone="bad">unreachable</Badge>}
+		{connected && status !== "active" && <Badge tone="warn">{status}</Badge>}
+		{connected && status === "active" && !drained && <Badge tone="good">active</Badge>}{" "}
 		{away_ms !== undefined && <span class="muted small">for at least {duration(away_ms / 1000)}</span>}{" "}
 		{drained && <Badge tone="warn">drained</Badge>}
 	</>

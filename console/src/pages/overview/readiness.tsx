@@ -20,7 +20,8 @@ function Checks({ ready, checks }: NodeStatus) {
 		<Headline tone={ready ? "warn" : "bad"} title={ready ? "Ready, with warnings" : "Not ready"}>
 			{failing.map(({ name, detail }) => (
 				<p key={name}>
-					<strong>{identifierAsWords(name)}:</strong> {name === CONVERTED ? "see the notice above" : detail}
+					<strong>{identifierAsWords(name.replace(":", " "))}:</strong>{" "}
+					{name === CONVERTED ? "see the notice above" : detail}
 				</p>
 			))}
 		</Headline>

@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { withQuery } from "../../lib/api";
 import type { ThreatFinding, ThreatFindings } from "../../lib/api_types";
-import { compact, exact } from "../../lib/format";
+import { compact, exact, sampleOf } from "../../lib/format";
 import { useLoad } from "../../lib/resource";
 import { setParameters, useParameter } from "../../lib/router";
 import { mayWritePolicy } from "../../lib/session";
@@ -21,9 +21,6 @@ import { SilenceDialog } from "./silences";
 
 const LOADED_MAX = 2000;
 const LAYERS = { dns: "DNS query", tls: "TLS name", l4: "Address" };
-
-/** A finding names at most this many clients. */
-const SAMPLE_COUNT = 8;
 
 type Finding = ThreatFinding & { labels: string[] };
 
@@ -48,8 +45,7 @@ const COLUMNS: Record<string, (finding: Finding) => ComponentChildren> = {
 	Group: (finding) => finding.source_group || null,
 	Clients: ({ sample_src_ips = [], sample_workloads = [], labels }) => (
 		<>
-			{sample_src_ips.join(", ") || "–"}
-			{sample_src_ips.length >= SAMPLE_COUNT && " and perhaps others"}
+			{sampleOf(sample_src_ips) || "–"}
 			<p class="muted small">{[...labels, ...sample_workloads].join(", ")}</p>
 		</>
 	),
