@@ -6,6 +6,7 @@
 #include "policy/dns/connection.h"
 #include "policy/effect/effect.h"
 #include "policy/inspection/inspection.h"
+#include "policy/model/order.h"
 #include "policy/sets/lists/test_lists.h"
 #include "policy/tls_image.h"
 #include "properties/generate.h"
@@ -83,6 +84,16 @@ public:
 		return out;
 	}
 
+	// Returns whether the probe passes, and whether a rule decides that.
+	[[nodiscard]] std::pair<bool, bool> fate_of(const Probe &probe) const
+	{
+		const nw_decision decision =
+			names::predict(compiled_, rules_, {probe.packet, probe.name, &probe.call})
+				.with_query();
+		return {decision.verdict == NW_VERDICT_forwarded_in_xdp,
+			!compiled_.rule_name(model::Decider::of(decision)).empty()};
+	}
+
 private:
 	[[nodiscard]] std::string words_of(const nw_decision &decision) const
 	{
@@ -128,13 +139,36 @@ private:
 		inspection::Rules::of_image(policy::tls_image_of(effective_)).value_or(nullptr);
 };
 
+std::size_t index_after(const std::string &path, std::size_t bracket)
+{
+	return std::stoul(path.substr(bracket + 1));
+}
+
+model::Policy with_move(model::Policy policy, const Edit &edit)
+{
+	const auto move = [&](auto &items) {
+		std::vector<std::size_t> order = policy::by_priority(items);
+		const std::size_t moved = index_after(edit.path, edit.path.rfind('['));
+		std::erase(order, moved);
+		order.insert(std::ranges::find(order, index_after(edit.before, edit.before.rfind('['))),
+			     moved);
+		for (std::uint32_t rank = 0; rank < order.size(); rank++)
+			items[order[rank]].priority = rank;
+	};
+	if (edit.path.contains(".rules"))
+		move(policy.source_groups[index_after(edit.path, edit.path.find('['))].rules);
+	else
+		move(policy.source_groups);
+	return policy;
+}
+
 model::Policy without(model::Policy policy, const std::string &path)
 {
 	const auto erase = [](auto &items, std::size_t index) {
 		items.erase(items.begin() + static_cast<long>(index));
 	};
-	const auto number_at = [&](std::size_t bracket) { return std::stoul(path.substr(bracket + 1)); };
-	const std::size_t first = number_at(path.find('[')), last = number_at(path.rfind('['));
+	const std::size_t first = index_after(path, path.find('[')),
+			  last = index_after(path, path.rfind('['));
 	if (path.starts_with("sets"))
 		erase(policy.sets, first);
 	else if (path.starts_with("inbound"))
@@ -224,4 +258,48 @@ TEST_CASE("deleting an item that is called ineffective changes no probe")
 		CHECK_MESSAGE(counts[kind] >= 20, std::string(kind));
 	MESSAGE(counts["source_groups[].rules[]"], " rules and ", counts["source_groups[]"],
 		" groups were deleted");
+}
+
+TEST_CASE("no offered move or deletion lets a probe pass that a rule denies")
+{
+	names::Clients clients{{parse_network("10.9.0.0/16").value()}};
+	sets::TestTables tables;
+	std::size_t fix_count = 0;
+	const std::uint64_t first = properties::seed_of_the_run();
+	for (std::uint64_t seed = first; seed < first + policy_count / 4; seed++) {
+		Random random(seed);
+		const std::string document = properties::overlapping_policy(random);
+		const model::Policy written = policy::parse(document, policy::Syntax::yaml).value();
+		REQUIRE(tables.feeds.update(random_feeds(random), 0));
+		policy::SetBindings bindings = tables.feeds.enforced()->bindings();
+		bindings.tables = clients.sets = tables.file.tables();
+		const Observed before(written, bindings, clients);
+		std::vector<Probe> denied(probe_count);
+		std::ranges::generate(denied, [&] { return random_probe(random); });
+		std::erase_if(denied, [&](const Probe &each) {
+			return before.fate_of(each) != std::pair(false, true);
+		});
+		for (auto &warning : policy::effect::ineffective_items(written, {})) {
+			policy::effect::drop_reopening_fixes(written, warning);
+			if (warning.fixes.empty() || !warning.fixes[0].changes_traffic ||
+			    warning.path.starts_with("inbound"))
+				continue;
+			const Edit &edit = warning.fixes[0].edits[0];
+			if (!edit.path.ends_with(']'))
+				continue;
+			const model::Policy fixed = edit.kind == Edit::Kind::move
+							    ? with_move(written, edit)
+							    : without(written, edit.path);
+			const Observed after(fixed, bindings, clients);
+			fix_count++;
+			for (const Probe &probe : denied)
+				if (after.fate_of(probe).first)
+					FAIL("seed ", seed, "\n", document, warning.fixes[0].label, " opens ",
+					     probe.name, " at ", format_address(probe.packet.destination),
+					     ' ', int{probe.packet.protocol}, '/',
+					     probe.packet.destination_port, " for ",
+					     format_address(probe.packet.source));
+		}
+	}
+	CHECK(fix_count >= 50);
 }

@@ -56,6 +56,26 @@ void add_inbound_move(const std::vector<model::InboundRule> &rules, std::vector<
 								     text("inbound[", to, ']'), allow->id));
 }
 
+// Both analyses can report one rule. The review of hostnames names the hostname that an earlier rule takes,
+// so its warning is the better one, unless it has lost its fix.
+void keep_safe_fixes(const model::Policy &policy, std::vector<FixableWarning> &warnings,
+		     std::vector<FixableWarning> &of_names)
+{
+	for (FixableWarning &warning : warnings)
+		policy::effect::drop_reopening_fixes(policy, warning);
+	for (FixableWarning &named : std::exchange(of_names, {})) {
+		const auto is_same_rule = [&](const FixableWarning &other) {
+			return named.path == other.path + ".match.hosts";
+		};
+		const bool had_fixes = !named.fixes.empty();
+		policy::effect::drop_reopening_fixes(policy, named);
+		if (!named.fixes.empty())
+			std::erase_if(warnings, is_same_rule);
+		if (!had_fixes || std::ranges::none_of(warnings, is_same_rule))
+			of_names.push_back(std::move(named));
+	}
+}
+
 void add_converted_openings(const model::Policy &policy, std::vector<FixableWarning> &warnings)
 {
 	using policy::effect::Edit;
@@ -92,12 +112,7 @@ std::vector<FixableWarning> fixable_warnings(const model::Policy &policy,
 			      [path = text("source_groups[", g, ']')](const FixableWarning &warning) {
 				      return warning.path.starts_with(path);
 			      });
-	// The review names the hostname that an earlier rule takes, so its warning is the better one.
-	std::erase_if(warnings, [&](const FixableWarning &warning) {
-		return std::ranges::any_of(of_names, [&](const FixableWarning &other) {
-			return !other.fixes.empty() && other.path == warning.path + ".match.hosts";
-		});
-	});
+	keep_safe_fixes(policy, warnings, of_names);
 	add_unexplained(policy::gateway_warnings(policy, compiled), warnings);
 	add_inbound_move(policy.inbound, warnings);
 	add_unexplained(policy::unreached(policy, compiled), warnings);

@@ -94,6 +94,9 @@ std::optional<HiddenEntry> hidden_entry(const NameRules::Tables &tables, const N
 	     std::span(match.hosts).first(std::min(match.hosts.size(), reviewed_entry_count))) {
 		const std::string name = entry.starts_with('.') ? '*' + entry : entry;
 		for (const NameRule *earlier : group.matches(name, hosts::find(tables.hosts, name))) {
+			if (earlier < &rule && earlier->intercepts && !earlier->denies && !rule.denies)
+				break; // A deny that follows it is meant to keep other requests from this
+				       // rule.
 			if (earlier >= &rule || earlier->kind != NameRule::Kind::hosts ||
 			    earlier->denies == rule.denies ||
 			    (sets::is_set_entry(entry) && !earlier->covers_every_name))
@@ -144,8 +147,9 @@ void review_hosts(const NameRules::Tables &tables, const model::Policy &policy, 
 		else
 			warn(rule,
 			     text("the earlier rule ", quoted(earlier.id),
-				  earlier.denies ? " denies " : " allows ", hidden->words, ": move rule ",
-				  quoted(rule.id), " before it"),
+				  earlier.denies ? " denies " : " allows ", hidden->words,
+				  earlier.denies ? ", which overrides rule " : ": move rule ",
+				  quoted(rule.id), earlier.denies ? "" : " before it"),
 			     {policy::effect::move_before(path_of(rule), rule.id, path_of(earlier),
 							  earlier.id)});
 	}

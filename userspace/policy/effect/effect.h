@@ -22,6 +22,9 @@ struct NodeTraits {
 [[nodiscard]] std::vector<FixableWarning> ineffective_items(const model::Policy &policy,
 							    const NodeTraits &node);
 
+// Removes the fixes that could let traffic pass which a rule denies. A default counts as no rule.
+void drop_reopening_fixes(const model::Policy &policy, FixableWarning &warning);
+
 // Whether the text of a warning says that earlier items take all traffic of a rule or a group.
 [[nodiscard]] bool says_cancelled(std::string_view what);
 

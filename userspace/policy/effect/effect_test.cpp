@@ -14,7 +14,10 @@ std::vector<FixableWarning> warnings_in(const std::string &document, const NodeT
 {
 	const auto parsed = policy::parse(document, policy::Syntax::yaml);
 	REQUIRE_MESSAGE(parsed, parsed.error().what);
-	return ineffective_items(*parsed, node);
+	std::vector<FixableWarning> warnings = ineffective_items(*parsed, node);
+	for (FixableWarning &warning : warnings)
+		drop_reopening_fixes(*parsed, warning);
+	return warnings;
 }
 
 // A line for each warning, with the labels of its fixes in brackets.
@@ -160,6 +163,27 @@ TEST_CASE("an HTTP restriction after a wider allow is overridden, but may have a
 			    "hosts: [a.test], tls: {mode: intercept, http: {request: {methods: [GET]}}}")));
 	CHECK(has(words, "rule 'read' is overridden: the earlier rule 'web'"));
 	CHECK(words.ends_with("[Move 'read' before 'web']"));
+}
+
+TEST_CASE("no fix moves, deletes or narrows anything so that it opens what a rule denies")
+{
+	const std::string no_tcp = rule("no-tcp", "deny", "proto: tcp"),
+			  ssh = rule("ssh", "allow", "proto: tcp, dst_ports: [22]");
+	const std::string hidden = report(office(no_tcp + ssh));
+	CHECK((has(hidden, "no packet reaches rule 'ssh'") && !has(hidden, "[Move")));
+	const auto moves_group = [&](const std::string &rules) {
+		return has(report(office(no_tcp) + group("late", "ips: [10.0.0.5]",
+							 text("default_action: deny, rules: [", rules, ']'))),
+			   "[Move");
+	};
+	CHECK((moves_group("") && moves_group(no_tcp + ssh)));
+	CHECK_FALSE((moves_group(ssh) || moves_group(ssh + no_tcp)));
+	CHECK(report("source_groups:\n" +
+		     group("open", "cidrs: [10.0.0.0/24]",
+			   "default_action: allow, rules: [" + rule("all", "deny", "") + "]"))
+		      .ends_with("traffic [Delete the default action]"));
+	CHECK(report(feed_set + office(rule("a", "deny", "dst_cidrs: [0.0.0.0/0], dst_sets: [listed]")))
+		      .ends_with("every IPv4 destination"));
 }
 
 TEST_CASE("a rule that matches everything cancels the default of its group")
