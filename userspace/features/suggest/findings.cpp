@@ -15,6 +15,9 @@ namespace {
 
 using observe::Finding;
 
+constexpr const char *no_address_reason = "a DNS query that led to no address",
+		     *no_connection_reason = "resolved, but no connection was recorded";
+
 // The clients choose these names. A wildcard among them must not become part of a rule.
 bool is_hostname(const std::string &name)
 {
@@ -86,6 +89,7 @@ public:
 		for (const auto &[finding, connection] : threats)
 			skip(*finding, connection, threat_reason);
 		plan_rules(current_, connections_, options_, plan_);
+		drop_answered_queries();
 		return std::move(plan_);
 	}
 
@@ -105,6 +109,16 @@ private:
 			plan_.skipped[{std::move(reason), finding.source_group,
 				       finding.hostname.value_or(connection.destination())}] +=
 				connection.count;
+	}
+
+	// A rule for a name allows all of its queries, also those that suggest nothing themselves.
+	void drop_answered_queries()
+	{
+		for (const NewRule &rule : plan_.rules)
+			for (const Connection &connection : rule.connections)
+				for (const char *reason : {no_address_reason, no_connection_reason})
+					for (const std::string &group : {rule.group, std::string("default")})
+						plan_.skipped.erase({reason, group, connection.hostname});
 	}
 
 	[[nodiscard]] bool takes_any_resolver(model::GroupNumber group) const
@@ -226,12 +240,12 @@ private:
 			return skip(finding, query, "not a hostname");
 		if (query.is_audited ? !query.has_address()
 				     : std::ranges::count(address_types, finding.query_type.value_or(0)) == 0)
-			return skip(finding, query, "a DNS query that led to no address");
+			return skip(finding, query, no_address_reason);
 		if (find_allowed_service(query)) {
 			keep_allowed_network(query);
 		} else {
 			if (query.is_audited)
-				return skip(finding, query, "resolved, but no connection was recorded");
+				return skip(finding, query, no_connection_reason);
 			if (options_.includes_denied)
 				plan_.notes.insert(text(
 					"A denied DNS query shows no port, so its rule assumes TCP port ",

@@ -121,6 +121,18 @@ TEST_CASE("a rule has a hostname only if the client itself has resolved it")
 	CHECK(rule_for({on_another_node, mail}) == "casino.test-tcp-25");
 }
 
+TEST_CASE("a name that gets a rule is not also listed for its queries without an address")
+{
+	observe::Finding empty = lookup("a.example");
+	empty.resolved_ip.clear();
+	CHECK(Outcome(apps("audit"), {empty}).mentions("led to no address"));
+	empty.audited = false;
+	observe::Finding txt = empty;
+	txt.query_type = 16;
+	const Outcome outcome(apps("enforce"), {empty, txt}, {.includes_denied = true});
+	CHECK((outcome.allows("a.example", 443) && outcome.plan.skipped.empty()));
+}
+
 TEST_CASE("no rule is proposed in a disabled group")
 {
 	const Outcome outcome("source_groups:\n"
