@@ -81,7 +81,7 @@ std::string inspection_of(const Json &question, const Json &inspection)
 	else if (question["method"].text().empty())
 		out += "the proxy decides on each request: give --to a URL to evaluate one";
 	else
-		out += "the proxy reads the request (HTTPS needs a CA: see `neuwerkctl ready`)";
+		out += "the proxy reads the request";
 	if (const std::string reason = inspection["reason"].text(); !reason.empty())
 		out += "; " + reason;
 	if (inspection["needs_certificate"].truth())
@@ -108,9 +108,10 @@ std::string render_explanation(const Json &question, const Json &answer, const S
 	if (style.format != Format::table)
 		return structured(answer, style.format);
 	std::string out = question_words(question) + '\n';
+	const bool lacks_address = answer["verdict"].text() == "no_address";
 	if (!answer["allowed"].truth() && answer["policy_allows"].truth())
-		out += text(red("DROPPED", style), ": ", answer["why"].text(), "\n  the policy allows it, ",
-			    decided_by(answer), '\n');
+		out += text(red(lacks_address ? "NO ADDRESS" : "DROPPED", style), ": ", answer["why"].text(),
+			    "\n  the policy allows it, ", decided_by(answer), '\n');
 	else
 		out += text(answer["allowed"].truth()
 				    ? green("ALLOWED", style)
@@ -120,7 +121,12 @@ std::string render_explanation(const Json &question, const Json &answer, const S
 		out += "  audit mode: the policy would deny this, but the denial is only reported\n";
 	if (!answer["audit"].text().empty())
 		out += text("  an audit-mode rule would deny it: ", answer["audit"].text(), '\n');
-	out += text("  verdict     ", answer["verdict"].text(), " (", answer["why"].text(), ")\n");
+	if (!lacks_address)
+		out += text("  verdict     ", answer["verdict"].text(), " (", answer["why"].text(), ")\n");
+	if (const Json &expired = answer["expired_rule"]; !expired.is_null())
+		out += text("  expired     rule '", expired["rule"].text(), "' of group '",
+			    expired["group"].text(), "' would ", expired["action"].text(),
+			    " this, but expired at ", expired["expired_at"].text(), '\n');
 	if (const std::string target = answer["forward_to"].text(); !target.empty())
 		out += text("  forward to  ", target, '\n');
 	out += inspection_of(question, answer["inspection"]);

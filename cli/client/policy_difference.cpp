@@ -15,6 +15,7 @@ namespace neuwerk::cli {
 namespace {
 
 constexpr std::size_t list_limit_count = 6; // of a list of values on one line
+constexpr std::size_t previewed_inspection_limit_count = 5;
 
 // "80, 443, 8000-8080 and 12 more"
 std::string enumeration(const Json::Array &values)
@@ -206,6 +207,31 @@ std::string access_lines(const Json &access)
 		       : out + "This list may lack changes and exceptions.\n";
 }
 
+std::string warning_lines(const Json &diff)
+{
+	std::string out;
+	for (const Json &warning : diff["warnings"].items())
+		out += text("warning: ", warning.text(), '\n');
+	if (const Json &pending = diff["confirm"]; !pending.is_null())
+		out += text(
+			"warning: revision ", pending["revision"].number(), " awaits confirmation until ",
+			pending["deadline"].text(),
+			": a write needs --confirm, replaces that deadline, and is confirmed or rolled back "
+			"together with it\n");
+	return out;
+}
+
+// No example packet shows these changes.
+std::string inspection_lines(const Json &access)
+{
+	std::string out;
+	std::size_t count = 0;
+	for (const Json &change : access["changes"].items())
+		if (change["effect"].text() == "inspects" && count++ < previewed_inspection_limit_count)
+			out += text("~ ", change["sentence"].text(), '\n');
+	return out;
+}
+
 std::string flow_words(const Json &flows)
 {
 	const std::uint64_t evaluated = flows["judged"].number(), active = flows["active"].number();
@@ -231,7 +257,7 @@ std::string render_difference(const Json &diff, const Style &style)
 		out += "default_policy changed\n" + field_lines(diff, "");
 	out += top_level_lines(diff);
 	if (diff["equivalent"].truth())
-		return out + "no packet is treated differently\n";
+		return out + "no packet is treated differently\n" + warning_lines(diff);
 	out += access_lines(diff["access"]);
 	for (const Json &example : diff["examples"].items())
 		out += "packet " + example_words(example);
@@ -239,7 +265,7 @@ std::string render_difference(const Json &diff, const Style &style)
 		out += "there may be more packets that are treated differently\n";
 	if (diff["flows"]["ending"].number() > 0)
 		out += flow_words(diff["flows"]) + '\n';
-	return out;
+	return out + warning_lines(diff);
 }
 
 bool is_different(const Json &diff)
@@ -254,10 +280,11 @@ bool is_different(const Json &diff)
 
 std::string preview_of(const Json &diff)
 {
-	std::string out = edited_line(diff);
+	std::string out = edited_line(diff) + inspection_lines(diff["access"]);
 	if (diff["equivalent"].truth())
 		return out + "no packet is treated differently\n";
-	const std::size_t example_limit_count = preview_line_limit - (out.empty() ? 2 : 3);
+	const std::size_t example_limit_count =
+		preview_line_limit - 2 - static_cast<std::size_t>(std::ranges::count(out, '\n'));
 	const Json::Array &examples = diff["examples"].items();
 	const std::size_t shown = std::min(examples.size(), example_limit_count);
 	for (std::size_t i = 0; i < shown; i++)

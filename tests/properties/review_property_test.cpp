@@ -191,6 +191,27 @@ struct Probe {
 						    direction == Direction::forwarded);
 		return names::predict(version.compiled, version.rules, {packet, name}).with_query();
 	}
+	// Returns whether the connection is decrypted, and whether a GET and a POST pass.
+	[[nodiscard]] std::array<bool, 3> inspection(const Version &version) const
+	{
+		const auto passes = [&](const char *method) {
+			const model::HttpCall call{packet.destination_port != 80, method};
+			return names::predict(version.compiled, version.rules, {packet, name, &call})
+				       .decision.verdict == NW_VERDICT_forwarded_in_xdp;
+		};
+		if (direction != Direction::outbound ||
+		    decision(version).verdict != NW_VERDICT_forwarded_in_xdp)
+			return {false, true, true};
+		return {names::predict(version.compiled, version.rules, {packet, name}).is_intercepted,
+			passes("GET"), passes("POST")};
+	}
+	[[nodiscard]] bool has(Effect wanted, const Version &from, const Version &to) const
+	{
+		if (wanted != Effect::inspects)
+			return effect(from, to) == wanted;
+		return decision(to).verdict == NW_VERDICT_forwarded_in_xdp &&
+		       inspection(from) != inspection(to);
+	}
 	[[nodiscard]] std::optional<Effect> effect(const Version &from, const Version &to) const
 	{
 		const nw_decision then = decision(from), now = decision(to);
@@ -269,20 +290,23 @@ bool check_probe(const Probe &probe, const Version &from, const Version &to, con
 	     format_address(packet.destination), ' ', int{packet.protocol}, '/', packet.destination_port,
 	     " type ", int{packet.icmp_type});
 	const std::optional<Effect> effect = probe.effect(from, to);
-	bool is_covered = false;
+	bool is_covered = false, is_inspection_covered = false;
 	for (const Change &change : changes.items) {
 		if (!covers(change, probe))
 			continue;
 		is_covered |= change.traffic.effect == effect;
+		is_inspection_covered |= change.traffic.effect == Effect::inspects;
 		// A sentence must also be true, unless a name and an address both have a say.
 		const bool is_plain =
 			probe.name.empty() || (packet.destination == model::placeholder_for(packet.source) &&
 					       change.destinations.addresses.empty());
-		if (is_plain && change.traffic.effect != effect)
+		if (is_plain && !probe.has(change.traffic.effect, from, to))
 			FAIL("this is not true: ", change.sentence);
 	}
 	if (effect && !is_covered)
 		FAIL("no change covers this connection");
+	if (!is_inspection_covered && probe.has(Effect::inspects, from, to))
+		FAIL("no change covers the inspection of this connection");
 	return effect.has_value();
 }
 
@@ -290,7 +314,7 @@ bool check_probe(const Probe &probe, const Version &from, const Version &to, con
 
 TEST_CASE("the review covers every connection whose verdict changes, and no other")
 {
-	std::size_t changed_count = 0, cut_count = 0, feed_count = 0;
+	std::size_t changed_count = 0, cut_count = 0, feed_count = 0, inspection_count = 0;
 	sets::TestTables tables;
 	const std::uint64_t first = properties::seed_of_the_run();
 	for (std::uint64_t seed = first; seed < first + pair_count; seed++) {
@@ -314,7 +338,8 @@ TEST_CASE("the review covers every connection whose verdict changes, and no othe
 						       {to.policy, to.compiled, to.rules}, feeds);
 		for (const Change &change : changes.items) {
 			const Probe example{change.example, change.example_name, change.traffic.direction};
-			REQUIRE_MESSAGE(example.effect(from, to) == change.traffic.effect, change.sentence);
+			REQUIRE_MESSAGE(example.has(change.traffic.effect, from, to), change.sentence);
+			inspection_count += change.traffic.effect == Effect::inspects;
 			feed_count += change.sentence.contains("feed ");
 		}
 		cut_count += !changes.is_complete;
@@ -324,5 +349,6 @@ TEST_CASE("the review covers every connection whose verdict changes, and no othe
 	MESSAGE(changed_count, " probes changed; ", cut_count, " reviews were incomplete");
 	CHECK(changed_count > 5 * pair_count);
 	CHECK(feed_count > pair_count / 10);
+	CHECK(inspection_count > pair_count / 100);
 	CHECK(cut_count < pair_count / 100);
 }

@@ -61,6 +61,46 @@ std::vector<std::string> advert_names(std::size_t count)
 
 } // namespace
 
+TEST_CASE("decryption, HTTP restrictions, certificates and secrets get a sentence")
+{
+	const auto with_tls = [](std::string_view tls, std::string_view more = "",
+				 std::string_view rest = "") {
+		return office(text("{id: a, action: allow, match: {hosts: [a.test, b.test], proto: tcp, "
+				   "dst_ports: [443]",
+				   tls.empty() ? "" : text(", tls: {", tls, '}'), "}}, ", rest),
+			      more);
+	};
+	const auto change = [](const std::string &before, const std::string &after) {
+		for (const Change &each : review_of(before, after).items)
+			if (each.traffic.effect == Effect::inspects)
+				return each.sentence;
+		return std::string();
+	};
+	const std::string_view
+		any = "mode: intercept, http: {request: {path: {prefix: [/]}}}",
+		get = "mode: intercept, http: {request: {methods: [GET], path: {prefix: [/docs/]}}}";
+	CHECK(change(with_tls(""), with_tls(get)) == "Clients of group office at 10.0.0.0/24 get different "
+						     "inspection for a.test and b.test on TCP port 443. "
+						     "Now: TLS is decrypted; GET requests for paths that "
+						     "start with /docs/ are allowed; all other requests "
+						     "are denied. Before: no decryption and no restriction.");
+	CHECK(change(office(""), with_tls(any))
+		      .ends_with("Now: TLS is decrypted; all requests are allowed."));
+	CHECK(change(with_tls(get), with_tls(""))
+		      .contains("Now: no decryption and no restriction. Before: TLS"));
+	CHECK(change(with_tls(get), with_tls(get, "", web))
+		      .contains("Now: TLS is decrypted; all requests are allowed."));
+	CHECK(change(with_tls(any), with_tls(any, "", web)).empty());
+	CHECK(change(with_tls(""), with_tls("server_san: [a.test]"))
+		      .contains("valid certificates with the name a.test"));
+	const std::string secret =
+		change(with_tls(any), with_tls(any, "inject: [{id: i, secret: key, placeholder: stand-in, "
+						    "hosts: [b.test], groups: [office]}]"));
+	CHECK(secret.contains(
+		"for b.test on TCP port 443. Now: TLS is decrypted; all requests are allowed; the secret "
+		"'key' replaces the placeholder stand-in. Before"));
+}
+
 TEST_CASE("blocking a feed counts its names, but not those that an earlier rule allows")
 {
 	const std::string exception = "{id: keep, action: allow, match: {hosts: [ad0.test]}}, ";

@@ -37,7 +37,7 @@ constexpr std::string_view question_schema = R"({"title": "ExplainRequest", "typ
 "icmp_type": {"type": "integer"}, "icmp_code": {"type": "integer"}
 }, "required": ["source", "destination"]})";
 constexpr std::string_view explanation_schema = R"({"title": "PacketExplanation", "type": "object", "properties": {
-"verdict": {"type": "string"}, "why": {"type": "string"}, "allowed": {"type": "boolean"},
+"verdict": {"type": "string", "description": "of the first packet; no_address if an allowed name has no address"}, "why": {"type": "string"}, "allowed": {"type": "boolean"},
 "generation": {"type": "integer"}, "revision": {"type": "integer"}, "group": {"type": "string"},
 "rule": {"type": "string"}, "mode": {"type": "string"}, "audit": {"type": "string"},
 "policy_allows": {"type": "boolean", "description": "if this is true and allowed is false, why names what else drops the packet"},
@@ -56,11 +56,13 @@ constexpr std::string_view explanation_schema = R"({"title": "PacketExplanation"
 "sets": {"type": "array", "description": "the entries by which the packet is in a set of that group or rule", "items": {
 "title": "SetMatch", "type": "object", "properties": {"set": {"type": "string", "description": "empty for a threat feed or a Kubernetes source"},
 "side": {"type": "string", "enum": ["source", "destination"]}, "entry": {"type": "string"}, "origin": {"type": "string"}, "expires": {"type": ["string", "null"]}}}},
+"expired_rule": {"type": "object", "description": "the rule that would decide if it had not expired", "properties": {"group": {"type": "string"},
+"rule": {"type": "string"}, "action": {"type": "string", "enum": ["allow", "deny"]}, "expired_at": {"type": "string", "format": "date-time"}}},
 "grants": {"type": "array", "items": {"$ref": "#/components/schemas/DnsGrant"}}, "hint": {"type": "string"},
 "expired_grants": {"type": "array", "items": {"$ref": "#/components/schemas/DnsGrant"}},
 "ingress": {"type": "string"}, "egress": {"type": "string"}, "gateway": {"type": "string"},
 "external_address": {"type": "string", "description": "the source address after SNAT; empty if it is not translated"}},
-"optional": ["rejected", "forward_to", "dns", "inspection", "block", "sets", "hint", "expired_grants"]})";
+"optional": ["rejected", "forward_to", "dns", "inspection", "block", "sets", "hint", "expired_grants", "expired_rule"]})";
 constexpr std::string_view pair_schema = R"({"description": "two documents or revisions; or one document, which is compared with ?revision=, else with the current policy", "type": "object", "properties": {
 "from": {"type": ["object", "string", "integer", "null"]}, "to": {"type": ["object", "string", "integer", "null"]}}})";
 constexpr std::string_view difference_schema = R"({"title": "PolicyDifference", "type": "object", "properties": {
@@ -72,11 +74,14 @@ constexpr std::string_view difference_schema = R"({"title": "PolicyDifference", 
 "access": {"title": "AccessChanges", "type": "object", "description": "which clients gain or lose what", "properties": {
 "complete": {"type": "boolean", "description": "false: changes may be missing, and a listed one may have further exceptions"},
 "changes": {"type": "array", "description": "up to 50 of each effect, and as many conditional ones", "items": {"type": "object", "properties": {
-"effect": {"type": "string", "enum": ["closes", "opens", "redirects"]}, "sentence": {"type": "string"},
+"effect": {"type": "string", "enum": ["closes", "opens", "redirects", "inspects"],
+"description": "inspects: the decryption, the HTTP or certificate restrictions, or the injected secrets change"}, "sentence": {"type": "string"},
 "conditional": {"type": "boolean", "description": "it applies only if a name resolves to a particular address"},
 "example": {"$ref": "#/components/schemas/ExamplePacket"},
 "rules_before": {"type": "array", "items": {"type": "string"}, "description": "the rules and defaults that decide, in words"},
 "rules_after": {"type": "array", "items": {"type": "string"}}}}}}},
+"warnings": {"type": "array", "items": {"type": "string"}, "description": "what the new policy needs and this node lacks: a CA, a secret, or entries of a feed"},
+"confirm": {"$ref": "#/components/schemas/UnconfirmedRevision", "description": "present if one document is compared while a revision awaits confirmation"},
 "opens": {"type": "integer", "description": "pairs of rules, before and now, between which packets begin to pass; 1000 with closes at most"},
 "closes": {"type": "integer", "description": "the same for packets that cease to pass"},
 "closes_everything": {"type": "boolean", "description": "the old policy allows some packets, and the new one allows none"},
@@ -92,7 +97,7 @@ constexpr std::string_view difference_schema = R"({"title": "PolicyDifference", 
 "properties": {"packet": {"$ref": "#/components/schemas/ExamplePacket"}, "to": {"$ref": "#/components/schemas/PacketOutcome"},
 "from": {"title": "PacketOutcome", "type": "object", "properties": {"allowed": {"type": "boolean"}, "verdict": {"type": "string"}, "group": {"type": "string"},
 "rule": {"type": "string"}, "match": {"type": ["object", "null"]}, "rejected": {"type": "boolean"}, "forward_to": {"type": "string"}},
-"optional": ["rejected", "forward_to"]}}}}}})";
+"optional": ["rejected", "forward_to"]}}}}}, "optional": ["confirm"]})";
 constexpr std::string_view tests_schema = R"({"title": "PolicyTestRun", "type": "object", "properties": {"passed": {"type": "boolean"},
 "tests": {"type": "array", "items": {"type": "object", "properties": {"name": {"type": "string"},
 "passed": {"type": "boolean"}, "detail": {"type": "string"}, "allowed": {"type": "boolean"}, "verdict": {"type": "string"}, "group": {"type": "string"},
@@ -230,6 +235,18 @@ Result<std::string> side_of(Services &services, const Body &body, std::string_vi
 	return services.policies.with_defaults(std::move(document));
 }
 
+// A write of the document would replace the deadline.
+void add_pending_confirmation(Services &services, Response &response)
+{
+	json::object status =
+		json_fields::object_of(services.policies.policy_status()).value_or(json::object());
+	if (!status["confirm"].is_object())
+		return;
+	json::object difference = json_fields::object_of(response.body).value_or(json::object());
+	difference["confirm"] = status["confirm"];
+	response.body = json::serialize(difference);
+}
+
 Response compare(Services &services, const Call &call)
 {
 	const std::string &sent = call.request.body;
@@ -256,8 +273,10 @@ Response compare(Services &services, const Call &call)
 	if (!to)
 		return error_response(to.error());
 	Response response = answer(services.queries.diff_policies(from->document, *to));
-	if (response.status == 200)
-		add_revision(*from, response); // the base of the comparison
+	if (response.status != 200)
+		return response;
+	add_revision(*from, response); // the base of the comparison
+	add_pending_confirmation(services, response);
 	return response;
 }
 

@@ -206,7 +206,10 @@ export interface AccessChanges {
 	 * up to 50 of each effect, and as many conditional ones
 	 */
 	changes: {
-		effect: "closes" | "opens" | "redirects";
+		/**
+		 * inspects: the decryption, the HTTP or certificate restrictions, or the injected secrets change
+		 */
+		effect: "closes" | "opens" | "redirects" | "inspects";
 		sentence: string;
 		/**
 		 * it applies only if a name resolves to a particular address
@@ -2094,6 +2097,9 @@ export interface OwnNode {
 	}[];
 }
 export interface PacketExplanation {
+	/**
+	 * of the first packet; no_address if an allowed name has no address
+	 */
 	verdict: string;
 	why: string;
 	allowed: boolean;
@@ -2157,6 +2163,15 @@ export interface PacketExplanation {
 	 * the entries by which the packet is in a set of that group or rule
 	 */
 	sets?: SetMatch[];
+	/**
+	 * the rule that would decide if it had not expired
+	 */
+	expired_rule?: {
+		group: string;
+		rule: string;
+		action: "allow" | "deny";
+		expired_at: string;
+	};
 	grants: DnsGrant[];
 	hint?: string;
 	expired_grants?: DnsGrant[];
@@ -2362,6 +2377,14 @@ export interface PolicyDifference {
 	fields: FieldChange[];
 	access: AccessChanges;
 	/**
+	 * what the new policy needs and this node lacks: a CA, a secret, or entries of a feed
+	 */
+	warnings: string[];
+	/**
+	 * present if one document is compared while a revision awaits confirmation
+	 */
+	confirm?: UnconfirmedRevision;
+	/**
 	 * pairs of rules, before and now, between which packets begin to pass; 1000 with closes at most
 	 */
 	opens: number;
@@ -2399,6 +2422,11 @@ export interface PolicyDifference {
 		to: PacketOutcome;
 		from: PacketOutcome;
 	}[];
+}
+export interface UnconfirmedRevision {
+	revision: number;
+	previous_revision: number;
+	deadline: string;
 }
 export interface PolicyLint {
 	valid: boolean;
@@ -2578,11 +2606,6 @@ export interface PolicyStatus {
 	confirm: UnconfirmedRevision | null;
 	source?: PolicySource;
 	last_error: string | null;
-}
-export interface UnconfirmedRevision {
-	revision: number;
-	previous_revision: number;
-	deadline: string;
 }
 export interface PolicyTelemetry {
 	items: {

@@ -4,6 +4,7 @@
 #include "base/crypto/crypto.h"
 #include "base/heap.h"
 #include "base/log.h"
+#include "base/timestamps.h"
 #include "controller/policy/effective_policy.h"
 #include "policy/conversion.h"
 #include "policy/transfer.h"
@@ -69,9 +70,17 @@ Result<PolicyWritten> PolicyController::write(const PolicyWrite &write)
 {
 	const LargeWork work(write.document.size());
 	auto written = writer_.once(write.request, [&]() -> Result<PolicyWritten> {
-		if (write.target)
-			return editor_.edit(write, *write.target);
-		return writer_.apply(write, compiler_.config.policy);
+		const std::optional<Confirmation> pending = current_.state.confirmation;
+		auto done = write.target ? editor_.edit(write, *write.target)
+					 : writer_.apply(write, compiler_.config.policy);
+		if (done && pending && !done->unchanged)
+			done->warnings.insert(
+				done->warnings.begin(),
+				text("revision ", pending->revision,
+				     " is not confirmed either: this write replaces its deadline ",
+				     format_time(pending->deadline_ms),
+				     ", and one confirmation or rollback covers both"));
+		return done;
 	});
 	if (written && written->activation_pending && write.wait_required)
 		return fail(ErrorKind::unavailable,

@@ -27,6 +27,16 @@ TEST_CASE_FIXTURE(ControllerFixture, "a policy that is not confirmed in time is 
 	CHECK(repository.state.record.revision == 3);
 }
 
+TEST_CASE_FIXTURE(ControllerFixture, "a write says that it replaces the deadline of an unconfirmed revision")
+{
+	start();
+	CHECK(write(deny_all, 60).value().warnings.empty());
+	CHECK(write(allow_all, 1800)
+		      .value()
+		      .warnings.at(0)
+		      .starts_with("revision 1 is not confirmed either"));
+}
+
 TEST_CASE_FIXTURE(ControllerFixture,
 		  "a member that is cut off keeps the deadline itself, and converges later")
 {

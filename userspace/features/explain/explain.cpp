@@ -8,7 +8,7 @@
 #include "policy/hosts/syntax/entry.h"
 #include "policy/hosts/syntax/url.h"
 #include "policy/dns/any_resolver.h"
-#include "policy/dns/connection.h"
+#include "policy/dns/checks.h"
 #include "policy/inspection/reason.h"
 #include "policy/model/verdicts.h"
 #include "path/grant.h"
@@ -106,8 +106,14 @@ boost::json::object answer_of(const NamedExplanation &named)
 	return answer;
 }
 
-void add_inspection(boost::json::object &answer, const names::Prediction &prediction)
+// `lacks_ca` is false for plain HTTP.
+void add_inspection(boost::json::object &answer, const names::Prediction &prediction, bool lacks_ca)
 {
+	if (lacks_ca && prediction.is_intercepted && answer["allowed"] == true) {
+		answer["allowed"] = false;
+		answer["verdict"] = model::verdict_name(NW_VERDICT_dropped_no_proxy);
+		answer["why"] = inspection::row_of(inspection::Reason::no_ca).why;
+	}
 	if (prediction.is_inspected)
 		answer["inspection"] = {{"intercepted", prediction.is_intercepted},
 					{"needs_certificate", prediction.needs_certificate},
@@ -116,6 +122,26 @@ void add_inspection(boost::json::object &answer, const names::Prediction &predic
 	if (!prediction.injections.empty())
 		answer["inspection"].as_object()["injections"] =
 			boost::json::array(prediction.injections.begin(), prediction.injections.end());
+}
+
+void add_expired_rule(boost::json::object &answer, const std::optional<ExpiredRule> &found)
+{
+	// An active rule can have the same id.
+	if (found && (answer["group"] != found->group.c_str() || answer["rule"] != found->rule.c_str()))
+		answer["expired_rule"] = {{"group", found->group},
+					  {"rule", found->rule},
+					  {"action", found->allows ? "allow" : "deny"},
+					  {"expired_at", format_time_s(found->expired_s)}};
+}
+
+// The policy allows the name, but the client has no address to send a packet to.
+void explain_no_address(const NameLookup &dns, const names::Probe &probe, boost::json::object &answer)
+{
+	answer["allowed"] = false;
+	answer["verdict"] = "no_address";
+	answer["why"] = !dns.is_on() ? "this node has no DNS proxy: dns.upstreams is not set"
+			: probe.response == "NXDOMAIN" ? "the name does not exist"
+						       : "the client gets no address for this name";
 }
 
 void add_sets(boost::json::object &answer, const NamedSets *sets, const NamedExplanation &named,
@@ -210,10 +236,10 @@ void explain_unresolved(const names::NameRules &rules, const names::NameVerdict 
 }
 
 // Resolves the name as the client would, and evaluates the packet to its first address.
-Result<std::string> explain_by_name(NodeMonitor &node, const NameLookup *dns, model::Packet packet,
-				    const std::string &name, const model::HttpCall *call,
-				    const NamedSets *sets)
+Result<std::string> explain_by_name(const ExplainSources &sources, model::Packet packet,
+				    const std::string &name, const model::HttpCall *call)
 {
+	const auto &[node, dns, sets, expired_rules, lacks_ca] = sources;
 	const auto probe = NW_TRY(dns ? dns->probe({name, packet.source.is_ipv4()}, packet.source)
 				      : fail(ErrorKind::unavailable, "no policy is active yet"));
 	const names::NameRules &rules = probe.policy->rules;
@@ -242,14 +268,12 @@ Result<std::string> explain_by_name(NodeMonitor &node, const NameLookup *dns, mo
 	if (!is_resolved)
 		named.way = {};
 	boost::json::object answer = answer_of(named);
-	if (!is_resolved && answer["allowed"] == true) {
-		answer["allowed"] = false;
-		answer["why"] = dns->is_on() ? "the client gets no address for this name"
-					     : "this node has no DNS proxy: dns.upstreams is not set";
-	}
+	if (!is_resolved && answer["allowed"] == true)
+		explain_no_address(*dns, probe, answer);
 	if (!call && !names::is_web_traffic(packet) && names::has_any_resolver(rules, packet.source))
 		explain_without_query(node, packet, is_resolved, answer);
-	add_inspection(answer, prediction);
+	add_inspection(answer, prediction, lacks_ca && names::is_tls({packet, name, call}));
+	add_expired_rule(answer, expired_rules.of_outbound({packet, name, call, targets}));
 	add_sets(answer, sets, named, packet, name);
 	answer["dns"] = {{"response", probe.response},
 			 {"why", probe.explanation()},
@@ -308,10 +332,25 @@ void explain_nameless(NodeMonitor &node, const NameLookup &dns, const model::Pac
 	}
 }
 
-// A TLS rule sees a client without a server name, unless only a grant of the address leads to the rule.
-Result<std::string> explain_by_address(NodeMonitor &node, const NameLookup *dns, const model::Packet &packet,
-				       const model::HttpCall *call, const NamedSets *sets)
+// A hostname rule counts with the name that last resolved to the address.
+std::optional<ExpiredRule> expired_rule_of(const ExplainSources &sources, const NamedExplanation &named,
+					   const model::Packet &packet, const model::HttpCall *call)
 {
+	const nw_verdict verdict = named.explanation.verdict;
+	if (verdict == NW_VERDICT_dropped_no_flow || verdict == NW_VERDICT_dropped_own_address ||
+	    verdict == NW_VERDICT_dropped_external_source || named.group == model::inbound_group_id)
+		return sources.expired_rules.of_inbound(packet);
+	const std::string name = sources.dns ? sources.dns->name_of(packet.destination) : "";
+	auto found = sources.expired_rules.of_outbound({packet, name, call});
+	return found || model::allows(verdict) ? found
+					       : sources.expired_rules.of_outbound({packet, {}, call});
+}
+
+// A TLS rule sees a client without a server name, unless only a grant of the address leads to the rule.
+Result<std::string> explain_by_address(const ExplainSources &sources, const model::Packet &packet,
+				       const model::HttpCall *call)
+{
+	const auto &[node, dns, sets, expired_rules, lacks_ca] = sources;
 	auto named = node.explain(packet);
 	names::Prediction prediction{};
 	const auto active = dns ? dns->active_rules() : nullptr;
@@ -329,7 +368,8 @@ Result<std::string> explain_by_address(NodeMonitor &node, const NameLookup *dns,
 	if (!named)
 		return std::unexpected(named.error());
 	boost::json::object answer = answer_of(*named);
-	add_inspection(answer, prediction);
+	add_inspection(answer, prediction, lacks_ca && names::is_tls({packet, {}, call}));
+	add_expired_rule(answer, expired_rule_of(sources, *named, packet, call));
 	add_sets(answer, sets, *named, packet, dns ? dns->name_of(packet.destination) : "");
 	if (dns) {
 		answer["grants"] = grants_to_json(
@@ -350,8 +390,7 @@ Result<std::string> explain_by_address(NodeMonitor &node, const NameLookup *dns,
 
 } // namespace
 
-Result<std::string> explain_packet(NodeMonitor &node, const NameLookup *dns, const std::string &body,
-				   const NamedSets *sets)
+Result<std::string> explain_packet(const ExplainSources &sources, const std::string &body)
 {
 	boost::system::error_code failure;
 	boost::json::value written = boost::json::parse(body, failure);
@@ -363,9 +402,9 @@ Result<std::string> explain_packet(NodeMonitor &node, const NameLookup *dns, con
 	const auto packet = NW_TRY(packet_of(request));
 	const model::HttpCall *sent = call ? &*call : nullptr;
 	if (!hosts::looks_like_name(request.destination()))
-		return explain_by_address(node, dns, packet, sent, sets);
+		return explain_by_address(sources, packet, sent);
 	const auto name = hosts::parse_name(request.destination());
-	return name ? explain_by_name(node, dns, packet, *name, sent, sets)
+	return name ? explain_by_name(sources, packet, *name, sent)
 		    : fail(ErrorKind::invalid_argument, "destination: " + name.error().what);
 }
 

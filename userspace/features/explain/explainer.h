@@ -7,13 +7,14 @@
 
 namespace neuwerk::daemon {
 
+class InjectedSecrets;
+class InterceptionCa;
+
 class Explainer final : public Component, public NodePolicyQueries {
 public:
-	using Dependencies = Needs<Status, Dns>;
-	Explainer(Context &context, Status &status, Dns &dns)
-	    : NodePolicyQueries(status.monitor(), context.clock, &dns, &status.named_sets())
-	{
-	}
+	using Dependencies = Needs<PolicyComponent, Status, Dns, InterceptionCa, InjectedSecrets>;
+	Explainer(Context &context, PolicyComponent &policy, Status &status, Dns &dns, InterceptionCa &ca,
+		  InjectedSecrets &secrets);
 };
 
 } // namespace neuwerk::daemon

@@ -3,16 +3,48 @@
 
 #include "base/error_cause.h"
 #include "base/heap.h"
+#include "base/text.h"
 #include "controller/policy/preview/preview.h"
 #include "controller/sets/named/named_sets.h"
 #include "policy/dns/connection.h"
+#include "policy/model/rule_traits.h"
 #include "features/explain/explain.h"
 
 namespace neuwerk::daemon {
 
+namespace {
+
+// Returns "rule 'office/read' intercepts", or an empty text. A rule for plain HTTP needs no CA.
+std::string decrypting_rules(const model::Policy &policy)
+{
+	const std::vector<model::PortRange> plain_http{{80, 80}};
+	std::set<std::string> names;
+	for (const model::SourceGroup &group : policy.source_groups)
+		for (const model::Rule &rule : group.rules)
+			if (intercepts(rule) && rule.match.destination_ports != plain_http)
+				names.insert(text(group.id, '/', rule.id));
+	if (names.empty())
+		return {};
+	return text("rule '", *names.begin(), '\'',
+		    names.size() == 1 ? " intercepts" : text(" and ", names.size() - 1, " more intercept"));
+}
+
+} // namespace
+
 Result<std::string> NodePolicyQueries::explain(const std::string &request)
 {
-	return explain_packet(node_, dns_, request, sets_);
+	return explain_packet({node_, dns_, sets_, expired_rules_, lacks_ca_()}, request);
+}
+
+std::vector<std::string> NodePolicyQueries::warnings_about(const NodeMonitor::Draft &draft) const
+{
+	std::vector<std::string> warnings = missing_inputs_(draft.policy);
+	if (const std::string rules =
+		    lacks_ca_() ? decrypting_rules(draft.compiled.effective(draft.policy)) : "";
+	    !rules.empty())
+		warnings.insert(warnings.begin(), rules + ", but there is no valid interception CA, so those "
+							  "TLS connections are reset");
+	return warnings;
 }
 
 Result<std::string> NodePolicyQueries::diff_policies(const std::string &from, const std::string &to)
@@ -55,7 +87,8 @@ Result<std::string> NodePolicyQueries::diff_policies(const std::string &from, co
 				hostname = dns_->name_of(packet.destination);
 	return difference_report({then->policy, then->compiled, old_names},
 				 {now->policy, now->compiled, new_names}, nothing.compiled, flows,
-				 sets_ ? sets_->lists(sets::ListKind::feed) : sets::Lists());
+				 sets_ ? sets_->lists(sets::ListKind::feed) : sets::Lists(),
+				 warnings_about(*now));
 }
 
 Result<std::string> NodePolicyQueries::test_policy(const std::string &document)

@@ -139,6 +139,13 @@ std::vector<std::string> InjectedSecrets::problems() const
 	return secrets_ ? injection::problems_of(rules_, *secrets_) : std::vector<std::string>();
 }
 
+std::vector<std::string> InjectedSecrets::problems(std::vector<model::InjectionRule> rules) const
+{
+	std::erase_if(rules, std::mem_fn(&model::InjectionRule::is_disabled));
+	const std::scoped_lock lock(mutex_);
+	return secrets_ ? injection::problems_of(rules, *secrets_) : std::vector<std::string>();
+}
+
 // It never fails /ready: all nodes share the secrets, and they still forward the traffic that needs none.
 void InjectedSecrets::add_checks(Checks &checks) const
 {

@@ -40,6 +40,8 @@ public:
 	void on_change(std::function<void(const v1::InjectedSecrets &)> changed);
 	// Names each active rule that lacks its secret. Safe from every thread.
 	[[nodiscard]] std::vector<std::string> problems() const;
+	[[nodiscard]] std::vector<std::string>
+	problems(std::vector<model::InjectionRule> rules) const; // of a draft
 
 private:
 	void follow_store();

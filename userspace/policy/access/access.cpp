@@ -4,6 +4,7 @@
 #include "abi/verdict.h"
 #include "path/packet.h"
 #include "policy/access/collector.h"
+#include "policy/access/inspection_words.h"
 #include "policy/access/sentence.h"
 #include "policy/dns/connection.h"
 #include "policy/dns/tables.h"
@@ -15,7 +16,7 @@ namespace neuwerk::access_review {
 
 namespace {
 
-constexpr std::size_t evaluation_work = 10;
+constexpr std::size_t evaluation_work = 10, bytes_per_work = 20;
 
 model::Packet packet_of(const Address &client, Number address, Number service, Number source_port)
 {
@@ -42,6 +43,10 @@ bool is_by_rule(const names::PolicyView &view, const nw_decision &decision)
 {
 	return !view.compiled.rule_name(model::Decider::of(decision)).empty();
 }
+
+struct Evaluation : names::NamedExample {
+	std::optional<Traffic> inspection = {}; // if that changes
+};
 
 class Search {
 public:
@@ -112,13 +117,21 @@ private:
 		});
 	}
 
-	[[nodiscard]] names::NamedExample evaluate(const model::Packet &packet, const std::string &name)
+	[[nodiscard]] Evaluation evaluate(const model::Packet &packet, const std::string &name)
 	{
-		const names::Prediction before = names::predict(from_.compiled, from_.rules, {packet, name});
-		names::NamedExample example{
-			{packet, before.with_query(),
-			 names::predict(to_.compiled, to_.rules, {packet, name}).with_query()},
-			name};
+		const names::Attempt attempt{packet, name};
+		const names::Prediction before = names::predict(from_.compiled, from_.rules, attempt),
+					after = names::predict(to_.compiled, to_.rules, attempt);
+		Evaluation example{{{packet, before.with_query(), after.with_query()}, name}};
+		if (!origin_ && passes(example.to) && (before.is_inspected || after.is_inspected)) {
+			Traffic traffic{.effect = Effect::inspects,
+					.inspection = inspection_words(to_, attempt, after)};
+			if (passes(example.from))
+				traffic.old_inspection = inspection_words(from_, attempt, before);
+			spend(work_, traffic.inspection.size() / bytes_per_work);
+			if (traffic.old_inspection.value_or("") != traffic.inspection)
+				example.inspection = std::move(traffic);
+		}
 		// A prediction is that of the best request, so it hides which requests were closed.
 		is_complete_ &= !(origin_ && passes(example.from) && passes(example.to) &&
 				  (before.is_intercepted || before.needs_certificate));
@@ -126,12 +139,27 @@ private:
 	}
 
 	// Whether a name at a particular address changes like the name alone, or like the address alone.
-	[[nodiscard]] bool is_implied(const names::NamedExample &example)
+	[[nodiscard]] bool is_implied(const Evaluation &example, const auto &change_of)
 	{
 		model::Packet elsewhere = example.query;
 		elsewhere.destination = model::placeholder_for(elsewhere.source);
-		return effect_of(example) == effect_of(evaluate(elsewhere, example.hostname)) ||
-		       effect_of(example) == effect_of(evaluate(example.query, ""));
+		return change_of(example) == change_of(evaluate(elsewhere, example.hostname)) ||
+		       change_of(example) == change_of(evaluate(example.query, ""));
+	}
+
+	void add_changes(Cell &cell, const Evaluation &example, bool is_combined, const Ranges &source_ports,
+			 const Ranges &services)
+	{
+		const auto access_of = [this](const Evaluation &each) { return effect_of(each); };
+		if (const auto effect = effect_of(example);
+		    effect && !(is_combined && is_implied(example, access_of)))
+			cell.add({.effect = *effect, .source_ports = source_ports}, services, example);
+		if (!example.inspection ||
+		    (is_combined && is_implied(example, std::mem_fn(&Evaluation::inspection))))
+			return;
+		Traffic traffic = *example.inspection;
+		traffic.source_ports = source_ports;
+		cell.add(traffic, services, example);
 	}
 
 	void compare_cell(const Address &client, const TrafficClasses &classes, const NameClass &names,
@@ -155,13 +183,10 @@ private:
 					return;
 				if (!is_open)
 					continue;
-				const names::NamedExample example = evaluate(
+				const Evaluation example = evaluate(
 					packet_of(client, addresses.example, services.example, ports.example),
 					names.example);
-				if (const auto effect = effect_of(example);
-				    effect && !(is_combined && is_implied(example)))
-					cell.add({.effect = *effect, .source_ports = ports.ranges},
-						 services.ranges, example);
+				add_changes(cell, example, is_combined, ports.ranges, services.ranges);
 			}
 		for (Change &change : cell.take()) {
 			change.destinations = {is_named ? Ranges() : addresses.ranges, names.entries};

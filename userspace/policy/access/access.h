@@ -17,7 +17,9 @@ inline constexpr std::size_t access_change_limit_count = 50;     // of each effe
 inline constexpr std::size_t compared_feed_limit_count = 50'000; // entries of one feed
 inline constexpr std::size_t access_work_limit = 2'000'000;      // An evaluated connection costs ten units.
 
-enum class Effect : std::uint8_t { closes, opens, redirects };
+// `inspects`: the connection passes, and its decryption, its restrictions or its secrets are new or
+// different.
+enum class Effect : std::uint8_t { closes, opens, redirects, inspects };
 enum class Direction : std::uint8_t { outbound, forwarded, routed };
 
 // What the connections of one change have in common, apart from their clients and destinations.
@@ -28,6 +30,9 @@ struct Traffic {
 	Ranges services = {}, source_ports = {};
 	Address target = {}; // of a port forward; the old one if it closes
 	std::uint16_t target_port_offset = 0;
+	// With `inspects`, in words. There is no old text if the connection did not pass.
+	std::optional<std::string> old_inspection = {};
+	std::string inspection = {};
 
 	auto operator<=>(const Traffic &) const = default;
 };

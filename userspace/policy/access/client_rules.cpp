@@ -58,6 +58,22 @@ bool are_alike(const Step &one, const Step &other)
 	return one.rule->match == other.rule->match && of_rule(one) == of_rule(other);
 }
 
+bool is_intercepting(const Step &step)
+{
+	return step.rule && intercepts(*step.rule);
+}
+
+// Pairs the match of each intercepting step with the injection rules that name its group.
+auto injections_of(const names::PolicyView &view, const std::vector<Step> &steps)
+{
+	std::vector<std::pair<const model::Match &, const model::InjectionRule &>> all;
+	for (const model::InjectionRule &rule : view.policy.injections)
+		for (const Step &step : steps)
+			if (is_intercepting(step) && std::ranges::count(rule.groups, step.group->id) != 0)
+				all.emplace_back(step.rule->match, rule);
+	return all;
+}
+
 Ranges port_ranges(std::span<const model::PortRange> ports, Number protocol = 0)
 {
 	std::vector<Range> ranges;
@@ -229,6 +245,8 @@ ClientRules::ClientRules(const Comparison &comparison, const Address &client)
       differs_everywhere_(comparison.differs_everywhere)
 {
 	const std::vector<Step> after = steps_of(comparison.to, client);
+	const bool injects_otherwise = !comparison.origin && injections_of(comparison.from, steps_) !=
+								     injections_of(comparison.to, after);
 	auto [old_first, new_first] = std::ranges::mismatch(steps_, after, are_alike);
 	auto old_end = steps_.end();
 	auto new_end = after.end();
@@ -242,7 +260,10 @@ ClientRules::ClientRules(const Comparison &comparison, const Address &client)
 		step.mask = Mask{1} << number % 64;
 		differs_everywhere_ |= !step.rule || step.rule->match.dns_hostname;
 	}
-	has_changed_ = differs_everywhere_ || count > 0;
+	for (Step &step : steps_)
+		if (injects_otherwise && step.mask == 0 && is_intercepting(step))
+			step.mask = Mask{1} << count % 64;
+	has_changed_ = differs_everywhere_ || count > 0 || injects_otherwise;
 	if (has_changed_ && comparison.origin)
 		std::ranges::copy(steps_of(*comparison.origin, client), std::back_inserter(steps_));
 	std::erase_if(steps_, [](const Step &step) { return !step.rule; });
@@ -256,6 +277,11 @@ void ClientRules::add_names(TrafficClasses &classes) const
 		selectors.add(step.rule->match, index++);
 		unnamed |= step.rule->match.hosts.empty() || step.rule->match.tls ? step.mask : 0;
 	}
+	if (const auto step = std::ranges::find_if(steps_, is_intercepting); step != steps_.end())
+		for (const names::PolicyView *view : comparison_.views)
+			for (const model::InjectionRule &rule : view->policy.injections)
+				selectors.add_entries(rule.hosts,
+						      static_cast<std::uint32_t>(step - steps_.begin()));
 	for (const Content &content : comparison_.contents)
 		if (selectors.has_feeds && content.is_feed) {
 			std::ranges::copy(content.names, std::back_inserter(selectors.names));

@@ -17,6 +17,7 @@ namespace {
 using Words = std::vector<std::string>;
 
 constexpr std::size_t listed_count = 4, example_count = 3;
+constexpr std::size_t inspection_limit_bytes = 1000;
 
 // "a, b and c", or "a, b, c, d and 7 more"
 std::string list_of(Words words, std::size_t limit_count = listed_count)
@@ -272,15 +273,29 @@ std::string inbound_words(const Change &change, const Comparison &comparison)
 		    " through ", service);
 }
 
+std::string shown_inspection(const std::string &words)
+{
+	if (words.size() > inspection_limit_bytes)
+		return words.substr(0, words.rfind(' ', inspection_limit_bytes)) + " (and more)";
+	return words.empty() ? "no decryption and no restriction" : words;
+}
+
+std::string inspection_sentences(const Traffic &traffic)
+{
+	return text(" Now: ", shown_inspection(traffic.inspection), '.',
+		    traffic.old_inspection ? text(" Before: ", shown_inspection(*traffic.old_inspection), '.')
+					   : "");
+}
+
 } // namespace
 
 std::string sentence_of(const Change &change, const Comparison &comparison)
 {
 	const Traffic &traffic = change.traffic;
+	constexpr std::array verbs{" lose access to ", " gain access to ", " now reach ",
+				   " get different inspection for "}; // by Effect
 	const std::string subject =
-		client_words(change, comparison) + (traffic.effect == Effect::closes  ? " lose access to "
-						    : traffic.effect == Effect::opens ? " gain access to "
-										      : " now reach ");
+		client_words(change, comparison) + verbs.at(static_cast<std::size_t>(traffic.effect));
 	if (traffic.direction != Direction::outbound)
 		return text(subject, inbound_words(change, comparison), '.');
 	const bool is_ipv4 = change.example.source.is_ipv4();
@@ -292,7 +307,8 @@ std::string sentence_of(const Change &change, const Comparison &comparison)
 	const std::string uploads =
 		traffic.effect == Effect::opens ? hosts::upload_notice(change.destinations.names) : "";
 	return text(subject, destination_words(change.destinations, comparison, is_ipv4), " on ",
-		    service_words(traffic), condition, uploads.empty() ? "." : ". ", uploads);
+		    service_words(traffic), condition, uploads.empty() ? "." : ". ", uploads,
+		    traffic.effect == Effect::inspects ? inspection_sentences(traffic) : "");
 }
 
 } // namespace neuwerk::access_review

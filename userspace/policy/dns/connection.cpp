@@ -5,6 +5,7 @@
 #include "base/address.h"
 #include "base/text.h"
 #include "path/grant.h"
+#include "policy/dns/checks.h"
 #include "policy/dns/tables.h"
 #include "policy/inspection/inspection.h"
 
@@ -20,9 +21,7 @@ constexpr std::uint16_t plain_http_port = 80;
 
 inspection::Protocol protocol_of(const Attempt &attempt)
 {
-	const bool is_tls =
-		attempt.call ? attempt.call->is_https : attempt.packet.destination_port != plain_http_port;
-	return is_tls ? inspection::Protocol::tls : inspection::Protocol::http;
+	return is_tls(attempt) ? inspection::Protocol::tls : inspection::Protocol::http;
 }
 
 Verdict verdict_on_call(const inspection::Selection &selection, const inspection::Server &server,
@@ -100,15 +99,23 @@ std::vector<nw_decision> reachable_in(const policy::CompiledPolicy &policy, cons
 		{policy.nodes(), policy.decisions(), policy.root(), policy.classifier().sets}, packet);
 }
 
+inspection::Selection selection_of(const NameRules &rules, const Attempt &attempt,
+				   const std::vector<nw_decision> &reachable,
+				   const policy::IsGranted &is_granted)
+{
+	return {rules.tables().tls_rules,
+		{attempt.packet, protocol_of(attempt), std::string(attempt.hides_name ? "" : attempt.name)},
+		reachable,
+		[&](const nw_decision &each) {
+			return is_granted && is_granted(each.group, each.grant_set);
+		}};
+}
+
 Prediction apply_tls_rules(const policy::CompiledPolicy &policy, const NameRules &rules,
 			   const Attempt &attempt, const policy::IsGranted &is_granted)
 {
-	const inspection::Selection selection(
-		rules.tables().tls_rules,
-		{attempt.packet, protocol_of(attempt), std::string(attempt.hides_name ? "" : attempt.name)},
-		reachable_in(policy, attempt.packet), [&](const nw_decision &each) {
-			return is_granted && is_granted(each.group, each.grant_set);
-		});
+	const inspection::Selection selection =
+		selection_of(rules, attempt, reachable_in(policy, attempt.packet), is_granted);
 	const inspection::Server server{inspection::Server::Handshake::assumed};
 	Verdict verdict = verdict_on_connection(selection, attempt.visibility);
 	const bool is_intercepted = verdict.step == Verdict::Step::intercept;
@@ -143,6 +150,48 @@ Prediction predict(const policy::CompiledPolicy &policy, const NameRules &rules,
 		prediction = apply_tls_rules(policy, rules, attempt, is_granted);
 	prediction.query = std::move(query);
 	return prediction;
+}
+
+bool is_tls(const Attempt &attempt)
+{
+	return attempt.call ? attempt.call->is_https : attempt.packet.destination_port != plain_http_port;
+}
+
+// Each rule is evaluated alone, in front of a default that denies.
+Checks checks_of(const PolicyView &view, const Attempt &attempt)
+{
+	const auto &[written, policy, rules] = view;
+	const std::vector<model::SourceGroup> &groups = policy.effective(written).source_groups;
+	constexpr nw_decision denial{
+		NW_VERDICT_denied_by_default, 0, NW_NO_GROUP, NW_NO_RULE, NW_NO_GROUP, 0, NW_NO_RULE};
+	const policy::IsGranted is_granted =
+		attempt.name.empty()
+			? policy::IsGranted()
+			: grants_for(rules, rules.evaluate(attempt.packet.source, attempt.name), attempt);
+	Checks checks;
+	std::optional<model::Decider> last_step; // Its guard follows it.
+	std::optional<bool>
+		is_missed_allow_audited; // No default allows what an intercepting allow has missed.
+	for (const nw_decision &decision : reachable_in(policy, attempt.packet)) {
+		const model::Decider decider = model::Decider::of(decision);
+		const Verdict verdict =
+			selection_of(rules, attempt, {decision, denial}, is_granted).evaluate();
+		if (decider == last_step || model::Decider::of(verdict.decision) != decider)
+			continue;
+		if (verdict.step == Verdict::Step::allow || verdict.step == Verdict::Step::deny) {
+			const bool is_plain_default = decider.rule == NW_NO_RULE && !verdict.is_audited();
+			checks.passes_rest = verdict.step == Verdict::Step::allow &&
+					     (!is_plain_default || is_missed_allow_audited.value_or(true));
+			break;
+		}
+		const model::Rule &rule = groups[model::index_of_group(decider.group)].rules[decider.rule];
+		checks.steps.push_back({&*rule.match.tls, decision.verdict == NW_VERDICT_forwarded_in_xdp});
+		last_step = decider;
+		if (verdict.step == Verdict::Step::intercept && rule.action == model::Action::allow &&
+		    !is_missed_allow_audited)
+			is_missed_allow_audited = rule.mode == model::Mode::audit;
+	}
+	return checks;
 }
 
 std::string any_resolver_hint(const NameRules &rules, const model::Packet &packet)

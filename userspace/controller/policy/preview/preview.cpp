@@ -167,6 +167,16 @@ bool is_by_pattern(const model::Policy &policy, const nw_decision &decision)
 	});
 }
 
+// A rule that has expired, or whose sets are empty, is compiled for 0.0.0.0, which no packet can reach.
+bool is_by_empty_rule(const names::PolicyView &view, const nw_decision &decision)
+{
+	const auto [number, rule] = model::Decider::of(decision);
+	const std::vector<model::SourceGroup> &groups = view.compiled.effective(view.policy).source_groups;
+	const std::size_t group = model::index_of_group(number);
+	return group < groups.size() && rule < groups[group].rules.size() &&
+	       groups[group].rules[rule].match.destinations == std::vector<Network>{{ipv4(0), 32}};
+}
+
 // The comparison of packets assumes an address that every name has opened. That misleads when names change.
 std::vector<names::NamedExample> with_names(const policy::Disagreement &packets,
 					    const names::PolicyView &from, const names::PolicyView &to)
@@ -179,6 +189,8 @@ std::vector<names::NamedExample> with_names(const policy::Disagreement &packets,
 			       model::Decider::of(each.from) == model::Decider::of(packet.from) &&
 			       model::Decider::of(each.to) == model::Decider::of(packet.to);
 		};
+		if (is_by_empty_rule(from, packet.from) || is_by_empty_rule(to, packet.to))
+			continue;
 		if (is_allowed(packet.from) == is_allowed(packet.to)) {
 			examples.push_back({packet, {}});
 			continue;
@@ -204,7 +216,7 @@ json::array examples_of(const EndingFlows &flows)
 
 json::object object_of(const access_review::Changes &changes)
 {
-	constexpr std::array effect_names{"closes", "opens", "redirects"};
+	constexpr std::array effect_names{"closes", "opens", "redirects", "inspects"};
 	constexpr std::size_t rule_limit_count = 5;
 	const auto first_of = [](const std::set<std::string> &rules) {
 		json::array names;
@@ -244,7 +256,7 @@ json::value value_of(const Result<EndingFlows> &flows)
 
 std::string difference_report(const names::PolicyView &from, const names::PolicyView &to,
 			      const policy::CompiledPolicy &nothing, const Result<EndingFlows> &flows,
-			      const sets::Lists &feeds)
+			      const sets::Lists &feeds, const std::vector<std::string> &warnings)
 {
 	const auto lets_nothing_pass = [&](const names::PolicyView &view) {
 		const auto passing = policy::disagree(nothing, view.compiled, 1);
@@ -257,8 +269,16 @@ std::string difference_report(const names::PolicyView &from, const names::Policy
 	const auto opening = std::ranges::count_if(examples, [](const auto &example) {
 		return !is_allowed(example.from) && is_allowed(example.to);
 	});
-	const bool is_exact = found.complete && from.rules.is_like(to.rules) &&
-			      policy::tls_image_of(from.policy) == policy::tls_image_of(to.policy);
+	const std::string tls_image = policy::tls_image_of(to.policy);
+	bool is_exact = found.complete && from.rules.is_like(to.rules) &&
+			policy::tls_image_of(from.policy) == tls_image;
+	// The same TLS rules can still meet other connections.
+	const access_review::Changes access = is_exact && examples.empty() && tls_image.empty()
+						      ? access_review::Changes()
+						      : access_review::access_changes(from, to, feeds);
+	is_exact &= std::ranges::none_of(access.items, [](const access_review::Change &change) {
+		return change.traffic.effect == access_review::Effect::inspects;
+	});
 	const bool is_equivalent = is_exact && examples.empty();
 	return json::serialize(json::object{
 		{"equivalent", is_equivalent},
@@ -267,8 +287,8 @@ std::string difference_report(const names::PolicyView &from, const names::Policy
 		{"groups", object_of(difference.groups)},
 		{"rules", object_of(difference.rules)},
 		{"fields", array_of(difference.fields)},
-		{"access", object_of(is_equivalent ? access_review::Changes()
-						   : access_review::access_changes(from, to, feeds))},
+		{"access", object_of(is_equivalent ? access_review::Changes() : access)},
+		{"warnings", array_of(warnings)},
 		{"opens", opening},
 		{"closes", std::ranges::count_if(examples, closes)},
 		{"closes_everything", lets_nothing_pass(to) && !lets_nothing_pass(from)},

@@ -12,7 +12,8 @@ inline constexpr std::size_t diff_example_limit_count = 20;
 // `nothing` is a policy that denies all packets.
 [[nodiscard]] std::string difference_report(const names::PolicyView &from, const names::PolicyView &to,
 					    const policy::CompiledPolicy &nothing,
-					    const Result<EndingFlows> &flows, const sets::Lists &feeds);
+					    const Result<EndingFlows> &flows, const sets::Lists &feeds,
+					    const std::vector<std::string> &warnings);
 [[nodiscard]] std::string test_report(const model::Policy &policy, const policy::CompiledPolicy &compiled);
 
 } // namespace neuwerk::daemon
