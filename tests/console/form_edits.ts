@@ -1,9 +1,11 @@
 // Applies the edit in each line of standard input with the console's code, and prints the result.
 import { createInterface } from "node:readline";
 import { parse, patch, withComments } from "../../console/src/document/document";
+import { inConsoleWords, unreadWarnings, withItemName } from "../../console/src/pages/policy/messages";
 import { compareLists } from "../../console/src/pages/policy/table/draft_marks";
 import { inserted, moved, removed, toggled, valueAt } from "../../console/src/pages/policy/table/edits";
 import * as fields from "../../console/src/pages/policy/table/fields";
+import { inFormWords, splitDeny } from "../../console/src/pages/policy/table/form_items";
 import { placed } from "../../console/src/pages/policy/table/placement";
 import { withItem } from "../../console/src/pages/policy/table/references";
 
@@ -24,6 +26,10 @@ const EDITS = {
 async function run([text, verb, ...words]) {
 	if (verb === "comments") return withComments(text, ...words);
 	if (verb === "marks") return compareLists(...words).marks;
+	if (verb === "toast") return inConsoleWords(unreadWarnings(text, words));
+	if (verb === "warning") return withItemName(words[0], parse(text).value);
+	if (verb === "error") return inFormWords(text, fields[words[0]].fields);
+	if (verb === "split") return splitDeny(...words);
 	return patch(text, await EDITS[verb](parse(text).value, ...words));
 }
 

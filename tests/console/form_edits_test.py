@@ -192,6 +192,22 @@ tests: [{rule: a/web}, {rule: web}, {rule: mail}, {rule: a}, {rule: inbound/ssh}
             tests = parsed(self.edited(text, "edit", path, kind, {"id": "x"}))["tests"]
             self.assertEqual([test.get("rule") for test in tests], [changes.get(rule, rule) for rule in before])
 
+    def test_a_deny_that_gains_a_second_kind_of_destination_becomes_two_rules(self):
+        by_name, by_address = {"hosts": ["a.test"], "proto": "tcp"}, {"dst_ips": ["192.0.2.1"], "proto": "tcp"}
+        both = {"id": "r", "action": "deny", "match": by_name | by_address}
+        for item, old, parts in ((both, by_name, {"r": by_name, "r-networks": by_address}), (both, by_address, {"r": by_address, "r-hostnames": by_name}),
+                                 (both, both["match"], {"r": both["match"]}), (both | {"action": "allow"}, {}, {"r": both["match"]})):
+            self.assertEqual({each["id"]: each["match"] for each in self.edited("", "split", item, {"match": old})}, parts)
+
+    def test_messages_use_the_words_of_the_console(self):
+        self.assertEqual(self.edited("a, b: see `neuwerkctl feed show x`, c, d, e, f", "toast", "a", "c, d", "e", "f"), "b: see the page Feeds")
+        self.assertEqual(self.edited("--denied (denied=true) includes it", "toast"), "“Also denied traffic” includes it")
+        for path, name in ("source_groups[1].rules[0].match.hosts", "Rule web-servers/no-mail"), ("source_groups[2]", "Group staging"), ("dns_order", "dns_order"):
+            self.assertEqual(self.edited(OFFICE, "warning", f"{path}: words"), f"{name}: words")
+        for message, kind, shown in (("match.dst_ports[1]: 'dst_ips' is no port", "RULE", "Ports: 'dst_ips' is no port"),
+                                     ("tests[0]: the URL means TCP port 80: remove proto and dport", "TEST", "The URL means TCP port 80: remove “Protocol” and “Port”")):
+            self.assertEqual(self.edited(message, "error", kind), shown)
+
     def test_injection_rules_are_edited_in_place_and_follow_a_renamed_group(self):
         text = """source_groups: [{id: old, rules: [{id: old2}]}]
 inject: [{id: api, secret: api, placeholder: stand-in, hosts: [a.example], groups: [older, old]}]

@@ -1,4 +1,6 @@
 """One administrator reviews a draft after another has applied a change. Real packets check the result."""
+from datetime import datetime
+
 from browser import EDITOR, TIMEOUT_S, ConsoleTest, Keys
 from lab.appliance import eventually, main
 from lab.hosts import CLIENT
@@ -14,7 +16,7 @@ MARKUP = "<u>x</u>"
 class Merge(ConsoleTest):
     name = "merge"
 
-    def review(self, mine, theirs, base=BASE):
+    def write_draft(self, mine, base=BASE):
         browser = self.browser
         self.appliance.apply(base)
         eventually(lambda: passes(self.appliance, CLONE, 1), "the base allows the clone", TIMEOUT_S)
@@ -25,9 +27,20 @@ class Merge(ConsoleTest):
         browser.press(Keys.BACKSPACE)
         browser.paste(mine)
         browser.see("Draft not applied")
+
+    def review(self, mine, theirs, base=BASE):
+        self.write_draft(mine, base)
         self.appliance.apply(theirs)
-        browser.click("Review changes")
-        browser.see("merged with revision")
+        self.browser.click("Review changes")
+        self.browser.see("merged with revision")
+
+    def apply_unconfirmed(self, text):
+        self.appliance.ctl("policy", "apply", "--confirm", "10m", "--yes", "-", input=text)
+        self.addCleanup(self.browser.see_no, "awaits confirmation")
+        self.addCleanup(self.appliance.ctl_run, "policy", "confirm")
+        pending = self.appliance.ctl("policy", "status")["confirm"]
+        self.browser.see(f"Revision {pending['revision']} awaits confirmation")
+        return pending
 
     def apply(self):
         self.browser.fill(confirm="")
@@ -87,6 +100,69 @@ class Merge(ConsoleTest):
         browser.click("Open the traffic that one side has closed", "label")
         self.assertIn("wider", self.apply())
         self.assertEqual(self.appliance.ctl("policy", "history")[0]["message"], "kept")
+
+    def test_the_consent_outlasts_a_visit_to_the_editor(self):
+        browser = self.browser
+        self.appliance.apply(BASE)
+        browser.go(f"/explain?from={CLIENT}&to=192.0.2.9&port=8443", "default policy")
+        browser.click("Propose a rule")
+        browser.see("gain access to 192.0.2.9")
+        self.appliance.apply(BASE + "  - {id: last, mode: enforce, sources: {cidrs: [10.0.0.0/8]}, rules: [{id: stop, action: deny, match: {dst_ips: [192.0.2.9]}}]}\n")
+        browser.click("Review again")
+        browser.see("opens traffic that one side has closed")
+        browser.click("Open in the editor")
+        browser.wait(lambda: browser.evaluate(EDITOR), "the editor")
+        browser.go("/policy")
+        browser.click("Disable rule no-mail")
+        browser.click("Review changes")
+        browser.see("Roll back unless confirmed")
+        self.assertFalse(browser.evaluate("document.querySelector('dialog form').checkValidity()"))
+        browser.inspect("merge-earlier-consent")
+        browser.click("Open the traffic that one side has closed", "label")
+        self.assertIn("192.0.2.9", self.apply())
+
+    def test_a_review_names_the_pending_confirmation_and_keeps_its_deadline(self):
+        browser = self.browser
+        self.write_draft(BASE.replace("[25]", "[27]"))
+        theirs = self.apply_unconfirmed(BASE.replace(SOURCE_CODE, BLOCK + SOURCE_CODE))
+        self.assertIn(f"revision {theirs['revision']} awaits confirmation", self.appliance.ctl_run("policy", "diff", "-", input=BASE).stdout)
+        browser.click("Review changes")
+        browser.see("Another time replaces that deadline")
+        self.assertNotIn("Needs no confirmation", browser.text())
+        browser.inspect("review-pending")
+        browser.click("Apply")
+        browser.see(f"Revision {theirs['revision'] + 1} awaits confirmation")
+        before, after = (datetime.fromisoformat(each["deadline"]) for each in (theirs, self.appliance.ctl("policy", "status")["confirm"]))
+        self.assertLess(abs((after - before).total_seconds()), TIMEOUT_S)
+
+    def test_a_rollback_past_a_pending_confirmation_is_refused_before_its_review(self):
+        browser = self.browser
+        self.appliance.apply(BASE.replace("[25]", "[28]"))
+        self.appliance.apply(BASE)
+        older = self.apply_unconfirmed(BASE.replace("[25]", "[29]"))["previous_revision"] - 1
+        browser.go("/policy/history")
+        browser.evaluate("arguments[0].querySelector('button').click()", browser.row(f"Revision {older}"))
+        browser.see(f"before you roll back to revision {older}")
+        self.assertIsNone(browser.find("[type=submit]"))
+        browser.inspect("rollback-pending")
+        browser.click("Confirm")
+        browser.click("Roll back", "[type=submit]")
+        browser.see(f"Revision {older} is restored")
+
+    def test_a_draft_marks_the_rule_that_a_rollback_has_removed(self):
+        browser = self.browser
+        self.appliance.apply(BASE)
+        pending = self.apply_unconfirmed(BASE.replace(SOURCE_CODE, BLOCK + SOURCE_CODE).replace("[80]", "[81]"))
+        browser.go("/policy")
+        browser.row("block")
+        browser.click("Disable rule no-mail")
+        browser.see("Draft not applied")
+        self.appliance.ctl("policy", "rollback", pending["previous_revision"])
+        browser.row("block", f"Not in revision {pending['revision'] + 1}")
+        browser.row("old-mirror", f"Differs in revision {pending['revision'] + 1}")
+        browser.inspect("draft-after-rollback")
+        browser.click("Review changes")
+        self.assertNotIn("id: block", self.apply())
 
 
 if __name__ == "__main__":

@@ -8,7 +8,7 @@ from lab.appliance import eventually, main
 from lab.dns_proxy import NEIGHBOUR, exchange, query
 from lab.hosts import CLIENT, FAR, SERVER, TcpServer, echo
 from lab.ipv6 import FAR as FAR6
-from lab.service import HTTP, HTTPS, NAME, OTHER_NAME, RESET, ServiceTest, request
+from lab.service import CA_ROUTE, HTTP, HTTPS, NAME, OTHER_NAME, RESET, ServiceTest, request
 
 MARKUP = "<u>x</u>"
 PUBLIC = "203.0.113.1"
@@ -138,9 +138,19 @@ class SafeForms(ServiceTest):
         self.expect(stranger, partner)
 
     def test_an_intercepted_host_gets_only_the_listed_methods_although_a_later_rule_allows_it(self):
-        self.begin(OPEN)
+        browser = self.browser
+        self.begin(CLOSED + f"    rules: [{{id: old, action: allow, match: {{hosts: [{NAME}], proto: tcp, dst_ports: [443]}}}}]\n")
+        self.api("DELETE", CA_ROUTE)
+        self.addCleanup(self.install_ca)
         self.submit("Intercept a host", {"match.hosts": NAME, "match.tls.http.request.methods": "GET"})
-        self.apply()
+        browser.click("Review changes")
+        browser.see("TLS is decrypted; GET requests are allowed; all other requests are denied", "no valid interception CA", "Delete rule 'old'")
+        self.assertNotRegex(browser.text(), "no difference in traffic|Move 'old'|move rule")
+        browser.inspect("review-interception")
+        self.apply(None)
+        browser.go(f"/explain?from={CLIENT}&to=https://{NAME}/", "Dropped", "no valid interception CA")
+        browser.inspect("explain-no-ca")
+        self.install_ca()
         eventually(lambda: self.readiness()["ok"] and self.proxy_pid(), "the proxy runs", TIMEOUT_S)
         self.resolve()
         eventually(lambda: self.curl(f"https://{NAME}/").returncode == 0, "a GET passes", TIMEOUT_S)
@@ -203,6 +213,60 @@ class SafeForms(ServiceTest):
         self.expect({"to": NAME}, {"to": OTHER_NAME})
         browser.go("/changes")
         browser.row("Applied a policy", "revision")
+
+    def test_a_deny_with_a_hostname_and_a_network_blocks_both(self):
+        self.begin(OPEN)
+        self.refusal("Add a rule to office", {"id": "  "}, "Fill in Name")
+        self.refusal("Add a rule to office", {"id": "one", "match.dst_ports": "81-80"}, "Ports: '81-80'")
+        self.submit("Add a rule to office", {"id": "one", "action": "deny", "match.hosts": OTHER_NAME, "match.dst_cidrs": SERVER})
+        self.submit("Add a test", {"name": "plain", "from": CLIENT, "to": f"http://{NAME}/"})
+        self.apply()
+        self.expect({"to": NAME}, {"to": OTHER_NAME}, {"to": SERVER})
+
+    def test_a_double_click_deletes_one_rule_and_that_can_be_undone(self):
+        browser = self.browser
+        self.begin(OPEN + "".join(f"      - {{id: p{port}, action: allow, match: {{dst_ports: [{port}]}}}}\n" for port in (1, 2)))
+        for count, name in enumerate(("web", "p1"), 1):  # The second click meets the row that has moved up.
+            browser.evaluate("arguments[0].dispatchEvent(new MouseEvent('click', {bubbles: true, detail: arguments[1]}))",
+                             browser.wait(lambda name=name: browser.find("button", f"Delete rule {name}"), "the button"), count)
+            browser.see("Draft: deleted rule web")
+        browser.click("Delete rule p2")
+        browser.see("Draft: deleted rule web, rule p2")
+        browser.inspect("undo")
+        browser.click("Undo")
+        browser.row("p2")
+        browser.click("Undo")
+        browser.see_no("Draft not applied")
+
+    def test_a_test_follows_its_renamed_rule_although_another_group_has_that_name(self):
+        other = "  - {id: lab, mode: enforce, sources: {cidrs: [10.9.0.0/24]}, rules: [{id: web, action: allow, match: {proto: tcp}}]}\n"
+        self.begin(TESTED.replace("tests:", other + "tests:") + f"  - {{from: 10.9.0.1, to: {FAR}, proto: tcp, dport: 1, expect: allow, rule: web}}\n")
+        self.submit("Edit rule web", {"id": "browsing"})
+        self.apply()
+        self.assertEqual([test["rule"] for test in self.stored()["tests"]], ["office/browsing", "browsing", "web"])
+
+    def test_the_review_warns_of_a_feed_without_entries(self):
+        self.appliance.ctl_run("feed", "add", "gone", "--url", f"https://{FAR}/list")  # The download fails.
+        self.addCleanup(self.appliance.ctl, "feed", "delete", "gone")
+        self.addCleanup(self.appliance.apply, OPEN)
+        self.begin(OPEN)
+        self.submit("Block a feed", {"feed": "gone"})
+        self.browser.click("Review changes")
+        self.browser.see("depends on feed 'gone'", "blocks nothing")
+        self.assertNotRegex(self.browser.text(), "neuwerkctl|Closes")
+        self.browser.inspect("review-empty-feed")
+        self.apply(None)
+
+    def test_explain_names_an_expired_rule_and_a_name_that_does_not_exist(self):
+        self.begin(CLOSED + f"""    rules:
+      - {{id: {MARKUP}, action: allow, expires: 2020-01-01, match: {{dst_ports: [22]}}}}
+      - {{id: web, action: allow, match: {{hosts: [.origin.test], dst_ports: [443]}}}}
+""")
+        self.browser.go(f"/explain?from={CLIENT}&to={FAR}&port=22", "Denied", MARKUP, "would allow this, but expired")
+        self.browser.inspect("explain-expired")
+        self.browser.go(f"/explain?from={CLIENT}&to=missing.origin.test", "No address", "the name does not exist")
+        self.assertNotRegex(self.browser.text(), "Denied|handed_to_poller")
+        self.browser.inspect("explain-no-address")
 
 
 if __name__ == "__main__":

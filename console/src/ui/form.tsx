@@ -75,10 +75,18 @@ export function Form({
 	);
 }
 
+/** The second click of a double click can meet another button that has moved to the same place. */
+export const isFirstClick = (event: MouseEvent) => event.detail < 2;
+
 export function ActionButton({ action, isPrimary, children }: Parent & { action(): unknown; isPrimary?: boolean }) {
 	const { isBusy, run } = useAction((message) => toast(message, "bad"));
 	return (
-		<button type="button" class={isPrimary ? "primary" : ""} aria-disabled={isBusy} onClick={() => run(action)}>
+		<button
+			type="button"
+			class={isPrimary ? "primary" : ""}
+			aria-disabled={isBusy}
+			onClick={(event) => isFirstClick(event) && run(action)}
+		>
 			{children}
 		</button>
 	);

@@ -40,6 +40,12 @@ function Verdict({ answer }: { answer: PacketExplanation }) {
 				The current policy allows this connection.
 			</Headline>
 		);
+	if (answer.verdict === "no_address")
+		return (
+			<Headline tone="warn" title="No address">
+				The policy allows this connection, but {answer.why}.
+			</Headline>
+		);
 	if (answer.rejected)
 		return (
 			<Headline tone="bad" title="Rejected">
@@ -71,7 +77,7 @@ const inspectionText = ({
 		.join(" ");
 
 function Details({ answer }: { answer: PacketExplanation }) {
-	const { dns, block, group, rule } = answer;
+	const { dns, block, group, rule, verdict, expired_rule: expired } = answer;
 	return (
 		<Properties
 			entries={{
@@ -82,7 +88,13 @@ function Details({ answer }: { answer: PacketExplanation }) {
 					</p>
 				),
 				"Matched entries": answer.sets && <SetMatches matches={answer.sets} />,
-				Verdict: !answer.allowed && answer.verdict && <code>{answer.verdict}</code>,
+				"Expired rule": expired && (
+					<p>
+						<RuleLink group={expired.group} rule={expired.rule} /> would {expired.action} this, but expired{" "}
+						<Time at={expired.expired_at} />.
+					</p>
+				),
+				Verdict: !answer.allowed && verdict && verdict !== "no_address" && <code>{verdict}</code>,
 				Inspection: answer.inspection && inspectionText(answer.inspection),
 				Block: block && (
 					<p>

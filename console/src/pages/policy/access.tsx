@@ -8,6 +8,7 @@ const BADGES = {
 	opens: () => <Badge tone="good">Opens</Badge>,
 	closes: () => <Badge tone="bad">Closes</Badge>,
 	redirects: () => <Badge>Changes</Badge>,
+	inspects: () => <Badge tone="warn">Inspection</Badge>,
 };
 
 const hostOf = (packet: ExamplePacket) =>

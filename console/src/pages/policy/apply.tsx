@@ -4,23 +4,19 @@ import { ApiError, post, withQuery, write } from "../../lib/api";
 import type { PolicyDiagnostic, PolicyLint, PolicyProposal } from "../../lib/api_types";
 import { useLoad } from "../../lib/resource";
 import { navigate } from "../../lib/router";
-import { Field, Form, Select, type Values } from "../../ui/form";
+import { Field, Form, type Values } from "../../ui/form";
 import type { Parent } from "../../ui/layout";
 import { Loaded, Notice, toast, Warnings } from "../../ui/states";
-import { asBase, draft, loadSource } from "./draft";
+import { ConfirmTime, confirmSeconds, PendingNotice } from "./confirm_time";
+import { asBase, loadSource } from "./draft";
 import { withoutUnsetKeys } from "./generated_yaml";
-import { type Choices, isDecided, loadMerge, type Merge, MergeNotices } from "./merge";
+import { type Choices, isDecided, loadMerge, type Merge, MergeNotices, Reopened, reopenedBy } from "./merge";
+import { inConsoleWords, unreadWarnings } from "./messages";
 import { Problems } from "./problems";
 import { Effect, TextDiff } from "./review";
 import { SourceNotice, useCurrentRevision } from "./status";
-import { type Reviewed, useRevisable, WayForward } from "./way_forward";
+import { type Reviewed, replaceDraft, useRevisable, WayForward } from "./way_forward";
 
-const CONFIRM_TIMES_S = {
-	60: "Within 1 minute",
-	300: "Within 5 minutes",
-	1800: "Within 30 minutes",
-	"": "Needs no confirmation",
-};
 const PROBLEMS_MAX = 20;
 /** A syntax error, a base that has left the history, too many conflicts, and too large a request. */
 const MERGE_REFUSALS = [400, 404, 409, 413];
@@ -54,13 +50,17 @@ async function loadReview(props: Props, chosen: Chosen, signal: AbortSignal): Pr
 	}
 }
 
-function openInEditor(text: string, revision: number, base?: string) {
-	if (draft.value && !confirm("Replace your policy draft with this proposal?")) return;
-	draft.set({ text, revision, base });
-	navigate("/policy/editor");
+/** Returns the reviewed text with the revision on which it now rests. It inherits what any merge has opened again. */
+function rebased(props: Props, { current, text, merge, obstacle }: Review): Reviewed {
+	const reopened = [...new Set([...(props.reopened ?? []), ...reopenedBy(merge, current.revision)])];
+	return obstacle
+		? { text, reopened, baseRevision: props.baseRevision, base: props.base }
+		: { text, reopened, baseRevision: current.revision, base: asBase(current.text) };
 }
 
-async function apply(text: string, revision: number, reviewed: PolicyDiagnostic[], { message, confirm }: Values) {
+async function apply(text: string, revision: number, reviewed: PolicyDiagnostic[], values: Values) {
+	const { message } = values;
+	const confirm = confirmSeconds(values.confirm);
 	const { headers, body } = await write("PUT", withQuery("policy", { message, confirm, wait: "all" }), text, {
 		"if-match": `"${revision}"`,
 	});
@@ -70,13 +70,8 @@ async function apply(text: string, revision: number, reviewed: PolicyDiagnostic[
 		headers.get("x-neuwerk-not-enforced-by") ??
 		headers.get("x-neuwerk-pending-at") ??
 		(headers.get("x-neuwerk-activation") === "pending" && "this node");
-	// The user has already read the warnings of the review.
-	const warning = reviewed
-		.reduce(
-			(rest, problem) => rest.replace(`, ${problem.message}, `, ", "),
-			`, ${headers.get("x-neuwerk-warning") ?? ""}, `,
-		)
-		.slice(2, -2);
+	const read = reviewed.map((problem) => problem.message);
+	const warning = inConsoleWords(unreadWarnings(headers.get("x-neuwerk-warning") ?? "", read));
 	if (lagging) toast(`${subject} is stored, but not yet enforced by ${lagging}.`, "warn");
 	else if (headers.has("x-neuwerk-unchanged")) toast("The policy is unchanged, so there is no new revision.", "info");
 	else
@@ -86,10 +81,7 @@ async function apply(text: string, revision: number, reviewed: PolicyDiagnostic[
 		);
 }
 
-interface Props {
-	text: string;
-	baseRevision: number;
-	base?: string;
+interface Props extends Reviewed {
 	message?: string;
 	isProposal?: boolean;
 	onApplied(): void;
@@ -105,12 +97,15 @@ interface StepProps {
 }
 
 function ApplyForm({ props, review, problems, message, onMessage }: StepProps & { problems: PolicyDiagnostic[] }) {
-	const { current, text, merge, obstacle } = review;
-	const edit = () =>
-		obstacle ? openInEditor(text, props.baseRevision) : openInEditor(text, current.revision, asBase(current.text));
-	const consent = obstacle
-		? `Overwrite revision ${current.revision}. ${obstacle}`
-		: merge?.reopened.length && "Open the traffic that one side has closed.";
+	const { current, text, obstacle } = review;
+	const reviewed = rebased(props, review);
+	const edit = () => replaceDraft(reviewed) && navigate("/policy/editor");
+	const consent = (label: string) => (
+		<label key={current.revision + label} class="checkbox">
+			<input type="checkbox" required />
+			{label}
+		</label>
+	);
 	return (
 		<Form
 			submit="Apply"
@@ -124,12 +119,9 @@ function ApplyForm({ props, review, problems, message, onMessage }: StepProps & 
 			onSubmit={(values) => apply(text, current.revision, problems, values).then(props.onApplied)}
 		>
 			<SourceNotice />
-			{Boolean(consent) && (
-				<label key={current.revision} class="checkbox">
-					<input type="checkbox" required />
-					{consent}
-				</label>
-			)}
+			<PendingNotice />
+			{obstacle && consent(`Overwrite revision ${current.revision}. ${obstacle}`)}
+			{Boolean(reviewed.reopened?.length) && consent("Open the traffic that one side has closed.")}
 			<div class="grid pair">
 				<Field
 					label="Message"
@@ -138,7 +130,7 @@ function ApplyForm({ props, review, problems, message, onMessage }: StepProps & 
 					onInput={({ currentTarget }) => onMessage(currentTarget.value)}
 					placeholder="Reason for the change"
 				/>
-				<Select label="Roll back unless confirmed" name="confirm" options={CONFIRM_TIMES_S} initial="300" />
+				<ConfirmTime />
 			</div>
 		</Form>
 	);
@@ -146,20 +138,19 @@ function ApplyForm({ props, review, problems, message, onMessage }: StepProps & 
 
 function Validated({ revise, children, ...step }: StepProps & Parent & { revise(next: Reviewed): void }) {
 	const { props, review } = step;
-	const { current, text, obstacle } = review;
+	const { current, text } = review;
 	// The YAML diff does not wait for the validation, which takes seconds for a large policy.
 	const validation = useLoad(text, (signal) => lint(text, signal));
 	const valid = validation.data?.valid;
 	const problems = validation.data?.diagnostics.slice(0, PROBLEMS_MAX) ?? [];
-	const origin = obstacle
-		? { baseRevision: props.baseRevision, base: props.base }
-		: { baseRevision: current.revision, base: asBase(current.text) };
+	const reviewed = rebased(props, review);
 	return (
 		<>
+			<Reopened sentences={reviewed.reopened ?? []} />
 			<Loaded resource={validation}>
-				{() => <Problems problems={problems} text={text} onFixed={(text) => revise({ text, ...origin })} />}
+				{() => <Problems problems={problems} text={text} onFixed={(text) => revise({ ...reviewed, text })} />}
 			</Loaded>
-			{valid === false && <WayForward {...props} {...{ problems, revise }} reviewed={{ text, ...origin }} />}
+			{valid === false && <WayForward {...props} {...{ problems, revise, reviewed }} />}
 			{valid && <Effect key={current.revision} text={text} />}
 			<TextDiff from={current.text} to={text} />
 			{children}
@@ -216,7 +207,7 @@ export function ProposalReview({
 	const { document: text, revision, notes } = proposal;
 	return (
 		<>
-			<Warnings texts={notes} />
+			<Warnings texts={notes.map(inConsoleWords)} />
 			<ReviewAndApply text={text} baseRevision={revision} message={message} onApplied={onApplied} isProposal />
 		</>
 	);

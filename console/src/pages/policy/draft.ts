@@ -17,6 +17,8 @@ export interface Source {
 	revision: number;
 	/** The text of that revision, unless it is too large to keep. */
 	base?: string;
+	/** The traffic that an earlier merge into this text has opened again. Applying it still needs consent. */
+	reopened?: string[];
 }
 
 /** The YAML of an earlier revision has the policy under its last key. */

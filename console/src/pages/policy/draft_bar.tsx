@@ -10,6 +10,7 @@ import { UserName } from "../../ui/user_name";
 import { ReviewAndApply } from "./apply";
 import { draft, KEPT_CHARACTERS_MAX } from "./draft";
 import { useRevisions } from "./status";
+import { asDraft } from "./way_forward";
 
 /** `onRevised` reports that the review has changed the draft. */
 export function DraftBar({ onReset, onRevised, children }: Parent & { onReset(): void; onRevised?(): void }) {
@@ -64,9 +65,10 @@ export function DraftBar({ onReset, onRevised, children }: Parent & { onReset():
 						text={reviewed}
 						base={edited.base}
 						baseRevision={edited.revision}
-						onRevised={({ text, baseRevision, base }) => {
-							draft.set({ text, revision: baseRevision, base });
-							setReviewed(text);
+						reopened={edited.reopened}
+						onRevised={(next) => {
+							draft.set(asDraft(next));
+							setReviewed(next.text);
 							onRevised?.();
 						}}
 						onLeave={() => setReviewed(undefined)}

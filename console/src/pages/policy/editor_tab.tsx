@@ -43,14 +43,13 @@ function Text({ createEditor, current }: Awaited<ReturnType<typeof loadEditor>>)
 	const isReadOnly = !mayWritePolicy();
 	useLayoutEffect(() => {
 		if (!box.current) return;
-		const { text, revision, base } = (!isReadOnly && draft.value) || { ...current, base: asBase(current.text) };
+		const from = (!isReadOnly && draft.value) || { ...current, base: asBase(current.text) };
+		const { text } = from;
 		editor.current = createEditor(box.current, {
 			text: String(text),
 			isReadOnly,
 			onChange: (text) =>
-				draft.set(
-					text.length === current.text.length && String(text) === current.text ? null : { text, revision, base },
-				),
+				draft.set(text.length === current.text.length && String(text) === current.text ? null : { ...from, text }),
 			lint: async (text) => (await lint(text)).diagnostics,
 			onProblems: setProblems,
 		});

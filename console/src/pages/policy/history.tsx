@@ -5,6 +5,7 @@ import type { PolicyDifference } from "../../lib/api_types";
 import { useLoad } from "../../lib/resource";
 import { setParameters, useParameter } from "../../lib/router";
 import { mayWritePolicy } from "../../lib/session";
+import { useStore } from "../../lib/store";
 import { Dialog } from "../../ui/dialog";
 import { Form } from "../../ui/form";
 import { Badge, Time } from "../../ui/layout";
@@ -14,7 +15,7 @@ import { UserName } from "../../ui/user_name";
 import { AccessChanges } from "./access";
 import { loadSource } from "./draft";
 import { Effect, TextDiff } from "./review";
-import { ChangesAfter, rollBack, SourceNotice, useRevisions } from "./status";
+import { ChangesAfter, Countdown, rollBack, SourceNotice, unconfirmed, useRevisions } from "./status";
 
 const KEPT_REVISIONS = 50;
 
@@ -38,23 +39,38 @@ function Changes({ revision, previous }: { revision: number; previous?: number }
 	);
 }
 
-function Rollback({ revision, onClose }: { revision: number; onClose(): void }) {
+function RollbackReview({ revision, onDone }: { revision: number; onDone(): void }) {
 	const review = useLoad(String(revision), async (signal) => {
 		const [current, target] = await Promise.all([loadSource(signal), loadSource(signal, revision)]);
 		return { current, target };
 	});
 	return (
+		<Loaded resource={review}>
+			{({ current, target }) => (
+				<Form submit="Roll back" onSubmit={() => rollBack(revision, current.revision).then(onDone)}>
+					<SourceNotice />
+					<ChangesAfter revision={revision} title="This removes" />
+					<Effect text={target.text} />
+					<TextDiff from={current.text} to={target.text} />
+				</Form>
+			)}
+		</Loaded>
+	);
+}
+
+/** During a confirmation, the appliance returns only to the last confirmed revision. */
+function Rollback({ revision, onClose }: { revision: number; onClose(): void }) {
+	const pending = useStore(unconfirmed);
+	return (
 		<Dialog title={`Roll back to revision ${revision}`} isPanel onClose={onClose}>
-			<Loaded resource={review}>
-				{({ current, target }) => (
-					<Form submit="Roll back" onSubmit={() => rollBack(revision, current.revision).then(onClose)}>
-						<SourceNotice />
-						<ChangesAfter revision={revision} title="This removes" />
-						<Effect text={target.text} />
-						<TextDiff from={current.text} to={target.text} />
-					</Form>
-				)}
-			</Loaded>
+			{pending && pending.previous_revision !== revision ? (
+				<>
+					<p>Confirm the pending change, or roll it back, before you roll back to revision {revision}.</p>
+					<Countdown {...pending} />
+				</>
+			) : (
+				<RollbackReview revision={revision} onDone={onClose} />
+			)}
 		</Dialog>
 	);
 }

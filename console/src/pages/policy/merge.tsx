@@ -75,24 +75,23 @@ function Conflict({ conflict, revision, choices, onChoose }: Props & { conflict:
 	);
 }
 
-function Reopened({ merge: { reopened, complete }, revision }: Props) {
-	const sideOf = (side: string) => (side === "mine" ? "your change" : `revision ${revision}`);
-	return (
-		<>
-			{reopened.length > 0 && (
-				<Notice tone="warn">
-					The merge opens traffic that one side has closed.
-					{reopened.map(({ closed_by, sentence }) => (
-						<p key={closed_by + sentence} class="small">
-							Closed by {sideOf(closed_by)}: {sentence}
-						</p>
-					))}
-				</Notice>
-			)}
-			{!complete && <Notice tone="info">The merge may open traffic that one side has closed. Check the YAML.</Notice>}
-		</>
-	);
-}
+export const reopenedBy = (merge: Merge | undefined, revision: number) =>
+	merge?.reopened.map(
+		({ closed_by, sentence }) =>
+			`Closed by ${closed_by === "mine" ? "your change" : `revision ${revision}`}: ${sentence}`,
+	) ?? [];
+
+export const Reopened = ({ sentences }: { sentences: string[] }) =>
+	sentences.length ? (
+		<Notice tone="warn">
+			The merge opens traffic that one side has closed.
+			{sentences.map((sentence) => (
+				<p key={sentence} class="small">
+					{sentence}
+				</p>
+			))}
+		</Notice>
+	) : null;
 
 export function MergeNotices(props: Props) {
 	const { merge, revision, choices } = props;
@@ -106,7 +105,9 @@ export function MergeNotices(props: Props) {
 			{conflicts.map((conflict) => (
 				<Conflict key={conflict.what} {...props} conflict={conflict} />
 			))}
-			{isDecided(merge, choices) && <Reopened {...props} />}
+			{isDecided(merge, choices) && !merge.complete && (
+				<Notice tone="info">The merge may open traffic that one side has closed. Check the YAML.</Notice>
+			)}
 			{isDecided(merge, choices) && lostComments?.length !== 0 && (
 				<Notice tone="warn">
 					{lostComments

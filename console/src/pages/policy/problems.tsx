@@ -1,9 +1,11 @@
 // Shows the errors and warnings of a policy, each with the fixes that the appliance offers.
 import type { Mapping } from "../../document/values";
 import type { PolicyDiagnostic, PolicyFix } from "../../lib/api_types";
+import { useLoad } from "../../lib/resource";
 import { ActionButton } from "../../ui/form";
 import { Notice } from "../../ui/states";
 import { asBase, loadDocumentModule } from "./draft";
+import { withItemName } from "./messages";
 import { withEdits } from "./table/fix_edits";
 
 const PATH_IN_TEXT = /^\S+: /;
@@ -16,6 +18,10 @@ interface Props {
 }
 
 export function Problems({ problems, text, onFixed }: Props) {
+	const { data: policy } = useLoad(
+		problems.length && asBase(text) ? text : null,
+		async () => (await loadDocumentModule()).parse(text).value,
+	);
 	const apply = async ({ edits }: PolicyFix) => {
 		const { parse, patch } = await loadDocumentModule();
 		onFixed(patch(text, withEdits(parse(text).value as Mapping, edits)));
@@ -36,7 +42,7 @@ export function Problems({ problems, text, onFixed }: Props) {
 							</div>
 						</div>
 					) : (
-						message
+						withItemName(message, policy)
 					)}
 				</Notice>
 			))}

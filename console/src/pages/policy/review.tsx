@@ -2,11 +2,12 @@
 import { useMemo } from "preact/hooks";
 import { post } from "../../lib/api";
 import type { PolicyDifference, PolicyTestRun } from "../../lib/api_types";
-import { exact, plural } from "../../lib/format";
+import { capitalised, exact, plural } from "../../lib/format";
 import { useLoad } from "../../lib/resource";
-import { Loaded, Notice } from "../../ui/states";
+import { Loaded, Notice, Warnings } from "../../ui/states";
 import { AccessChanges, describe } from "./access";
 import { loadEditorModule } from "./draft";
+import { inConsoleWords } from "./messages";
 import { Replay } from "./replay";
 
 const DIFF_LINES_MAX = 1000;
@@ -95,6 +96,7 @@ function effectOf({ text, difference, tests }: Awaited<ReturnType<typeof loadEff
 		<div class="stack tight">
 			<h3>Effect</h3>
 			{difference.closes_everything && <Notice tone="bad">This policy denies all traffic.</Notice>}
+			<Warnings texts={difference.warnings?.map((warning) => capitalised(inConsoleWords(warning)))} />
 			<AccessChanges {...difference} />
 			<TestResults tests={tests} />
 			<FlowEffect {...difference} />

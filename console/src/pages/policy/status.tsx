@@ -12,6 +12,7 @@ import { UserName } from "../../ui/user_name";
 const currentRevision = new Store(0);
 const enforcedRevision = new Store(0);
 const policySource = new Store<PolicySource | undefined>(undefined);
+export const unconfirmed = new Store<UnconfirmedRevision | null>(null);
 export const useCurrentRevision = () => useStore(currentRevision);
 export const useEnforcedRevision = () => useStore(enforcedRevision);
 export const useRevisions = () =>
@@ -58,9 +59,21 @@ export function SourceNotice() {
 	);
 }
 
-function Countdown({ revision, previous_revision, deadline }: UnconfirmedRevision) {
+export const secondsLeft = ({ deadline }: UnconfirmedRevision) =>
+	Math.max(0, Math.floor((Date.parse(deadline) - nowMs()) / 1000));
+
+export function TimeLeft(pending: UnconfirmedRevision) {
 	useSecondTick();
-	const leftS = Math.max(0, Math.floor((Date.parse(deadline) - nowMs()) / 1000));
+	const leftS = secondsLeft(pending);
+	return (
+		<strong class="number" role="timer" aria-live="off">
+			{Math.floor(leftS / 60)}:{String(leftS % 60).padStart(2, "0")}
+		</strong>
+	);
+}
+
+export function Countdown(pending: UnconfirmedRevision) {
+	const { revision, previous_revision } = pending;
 	const confirm = async () => {
 		await requireRevision(revision);
 		const { unreached }: PolicyStatus = await (await write("POST", "policy/confirm")).json();
@@ -78,16 +91,11 @@ function Countdown({ revision, previous_revision, deadline }: UnconfirmedRevisio
 		</>
 	);
 	return (
-		<div class="pinned">
-			<Notice tone="warn" actions={mayWritePolicy() && actions}>
-				<strong>Revision {revision} awaits confirmation.</strong> The previous policy returns in{" "}
-				<strong class="number" role="timer" aria-live="off">
-					{Math.floor(leftS / 60)}:{String(leftS % 60).padStart(2, "0")}
-				</strong>
-				.
-				<ChangesAfter revision={previous_revision} title="A rollback removes" />
-			</Notice>
-		</div>
+		<Notice tone="warn" actions={mayWritePolicy() && actions}>
+			<strong>Revision {revision} awaits confirmation.</strong> The previous policy returns in <TimeLeft {...pending} />
+			.
+			<ChangesAfter revision={previous_revision} title="A rollback removes" />
+		</Notice>
 	);
 }
 
@@ -119,11 +127,16 @@ export function PolicyBanner() {
 		currentRevision.set(data?.revision ?? 0);
 		enforcedRevision.set(data?.enforced_revision ?? 0);
 		policySource.set(data?.source);
+		unconfirmed.set(data?.confirm ?? null);
 	}, [data]);
 	if (!data) return null;
 	return (
 		<>
-			{data.confirm && <Countdown {...data.confirm} />}
+			{data.confirm && (
+				<div class="pinned">
+					<Countdown {...data.confirm} />
+				</div>
+			)}
 			{data.enforced_revision < data.revision && (
 				<Notice tone="warn">
 					This node does not enforce revision {data.revision} yet. {data.last_error}

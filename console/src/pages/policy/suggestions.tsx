@@ -13,6 +13,7 @@ import { Card, Time } from "../../ui/layout";
 import { Empty, Loaded, Warnings } from "../../ui/states";
 import { CutNote, Table } from "../../ui/table";
 import { ProposalReview } from "./apply";
+import { inConsoleWords } from "./messages";
 import { RuleLink } from "./rule_link";
 import { useCurrentRevision } from "./status";
 
@@ -106,7 +107,7 @@ function SuggestedRules(listing: Listing) {
 			/>
 			{notes.map((note) => (
 				<p key={note} class="muted small">
-					{note}
+					{inConsoleWords(note)}
 				</p>
 			))}
 			{isReviewing && (
@@ -149,7 +150,7 @@ const SkippedTraffic = ({ skipped, skipped_total }: PolicyProposal) => (
 				Destination: (row) => row.destination,
 				Group: (row) => row.group,
 				Count: (row) => exact(row.count),
-				Reason: (row) => row.reason,
+				Reason: (row) => inConsoleWords(row.reason),
 			}}
 		/>
 		<CutNote shown={skipped.length} total={skipped_total} />

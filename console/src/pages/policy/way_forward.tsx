@@ -9,7 +9,7 @@ import { navigate } from "../../lib/router";
 import { ActionButton } from "../../ui/form";
 import { Loaded } from "../../ui/states";
 import { Table } from "../../ui/table";
-import { asBase, draft, loadDocumentModule } from "./draft";
+import { asBase, draft, loadDocumentModule, type Source } from "./draft";
 import { type Failure, withoutTests, withTestsUpdated } from "./table/test_updates";
 
 const PAGE_TESTS = 20;
@@ -19,6 +19,21 @@ export interface Reviewed {
 	text: string;
 	baseRevision: number;
 	base?: string;
+	reopened?: string[];
+}
+
+export const asDraft = ({ text, baseRevision, base, reopened }: Reviewed): Source => ({
+	text,
+	revision: baseRevision,
+	base,
+	reopened,
+});
+
+/** Returns false if the user prefers the present draft. */
+export function replaceDraft(proposal: Reviewed) {
+	if (draft.value && !confirm("Replace your policy draft with this proposal?")) return false;
+	draft.set(asDraft(proposal));
+	return true;
 }
 
 /** Lets a review replace its text. A draft changes too, so the new text outlasts the dialog. */
@@ -85,8 +100,7 @@ export function WayForward(props: Props) {
 	const errors = problems.filter(({ severity }) => severity === "error");
 	const edit = () => {
 		if (!isProposal) revise(reviewed);
-		else if (draft.value && !confirm("Replace your policy draft with this proposal?")) return;
-		else draft.set({ text: reviewed.text, revision: reviewed.baseRevision, base: reviewed.base });
+		else if (!replaceDraft(reviewed)) return;
 		onLeave?.();
 		navigate(withQuery("/policy/editor", { draft_line: errors[0]?.line }));
 	};

@@ -38,3 +38,12 @@ export function compareLists(base: Item[], draft: Item[]) {
 	});
 	return { origins, marks, deleted: before.filter((_, rank) => !kept.has(rank)) };
 }
+
+/** Returns what a later revision has made of each item of `base`: its version there, and whether that differs. */
+export function laterVersions(base: Item[], later: Item[]) {
+	const { origins, marks } = compareLists(later, base);
+	return new Map(
+		inOrder(base).map(({ item }, rank) => [item, { item: origins[rank], isChanged: marks[rank] === "changed" }]),
+	);
+}
+export type LaterVersion = { item?: Item; isChanged: boolean };

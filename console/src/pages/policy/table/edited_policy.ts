@@ -1,13 +1,14 @@
 // Parses the draft or the current policy for the table, and turns each edit into a new draft.
 import { useMemo } from "preact/hooks";
 import { isMapping, type Mapping } from "../../../document/values";
-import { get } from "../../../lib/api";
-import type { PolicyDiagnostic, RulePage } from "../../../lib/api_types";
+import { get, post } from "../../../lib/api";
+import type { PolicyDiagnostic, PolicyTestRun, RulePage } from "../../../lib/api_types";
 import { mayWritePolicy } from "../../../lib/session";
 import { useStore } from "../../../lib/store";
 import { lint } from "../apply";
 import { asBase, draft, loadDocumentModule, loadSource } from "../draft";
 import { listAt } from "./edits";
+import { changeDraft } from "./undo";
 
 export const TABLE_RULES_MAX = 2000;
 
@@ -17,6 +18,10 @@ export interface EditedPolicy {
 	policy: Mapping;
 	/** The policy from which the draft started. */
 	base: Mapping;
+	/** The current policy, if it was written after the draft started. */
+	later?: { revision: number; policy: Mapping };
+	/** Returns the group and the rule that decide each test, or nothing for an invalid policy. */
+	runTests(): Promise<PolicyTestRun["tests"]>;
 	validate(next: Mapping): Promise<PolicyDiagnostic[]>;
 	save(next: Mapping): void;
 	/** Refuses an edit that makes the policy invalid. Failing tests wait for the review. */
@@ -66,7 +71,7 @@ export function useEditedPolicy(current: Current): EditedPolicy | Error {
 		const before = String(from.text);
 		const keep = (text: string) => {
 			if (draft.value !== stored) throw new Error("The draft has changed in the meantime. Repeat this change.");
-			draft.set(text === from.base ? null : { text, revision: from.revision, base: from.base });
+			changeDraft(from, text);
 		};
 		const checkAndSave = async (next: Mapping) => {
 			const text = current.yaml.patch(before, next);
@@ -76,8 +81,16 @@ export function useEditedPolicy(current: Current): EditedPolicy | Error {
 		};
 		try {
 			const policy = readPolicy(current, before);
+			const { revision, text } = current.source;
+			const latest = revision > from.revision && readBase(current, text);
 			return {
 				policy,
+				later: latest ? { revision, policy: latest } : undefined,
+				runTests: () =>
+					post<PolicyTestRun>("policy/test", before).then(
+						({ tests }) => tests,
+						() => [],
+					),
 				base: (before !== from.base && readBase(current, from.base)) || policy,
 				validate: async (next: Mapping) => (await lint(current.yaml.patch(before, next))).diagnostics,
 				save: (next: Mapping) => keep(current.yaml.patch(before, next)),

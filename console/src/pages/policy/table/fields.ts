@@ -58,7 +58,7 @@ export const GROUP: Kind = {
 
 export const RULE: Kind = {
 	noun: "rule",
-	note: "An empty field matches everything. Networks, sets and addresses are alternatives. Separate several values by commas.",
+	note: "An empty field matches everything. Networks, sets and addresses are alternatives. An allow with hostnames and networks needs both to match. A new deny with both becomes two rules, so that it blocks each. Separate several values by commas.",
 	blank: { id: "", action: "allow", match: {} },
 	fields: [
 		...NAMING,

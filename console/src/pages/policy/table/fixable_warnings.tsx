@@ -10,6 +10,7 @@ import { Problems } from "../problems";
 import type { Current } from "./edited_policy";
 import { valueAt } from "./edits";
 import { pathOf } from "./fix_edits";
+import { changeDraft } from "./undo";
 
 const SHOWN_MAX = 5;
 
@@ -24,11 +25,7 @@ export function FixableWarnings({ current: { source }, policy }: { current: Curr
 	const problems = data?.diagnostics.filter(({ fixes, path }) => fixes || isConvertedMatch(policy, path ?? "")) ?? [];
 	return (
 		<>
-			<Problems
-				problems={problems.slice(0, SHOWN_MAX)}
-				text={text}
-				onFixed={(fixed) => draft.set(fixed === from.base ? null : { ...from, text: fixed })}
-			/>
+			<Problems problems={problems.slice(0, SHOWN_MAX)} text={text} onFixed={(fixed) => changeDraft(from, fixed)} />
 			{problems.length > SHOWN_MAX && (
 				<p class="muted">The list continues with {plural(problems.length - SHOWN_MAX, "more warning")}.</p>
 			)}

@@ -3,12 +3,13 @@ import { useState } from "preact/hooks";
 import type { Mapping } from "../../../document/values";
 import { Store, useStore } from "../../../lib/store";
 import { Dialog } from "../../../ui/dialog";
-import { Checkbox, Field, Form, Select, type Values } from "../../../ui/form";
+import { Checkbox, Field, Form, isFirstClick, Select, type Values } from "../../../ui/form";
 import { Icon, type IconName } from "../../../ui/icon";
 import { toast } from "../../../ui/states";
 import type { EditedPolicy } from "./edited_policy";
-import { type Item, inserted, listAt, moved, type Path, removed, toggled, valueAt } from "./edits";
+import { type Item, inserted, listAt, moved, type Path, removed, toggled, unusedId, valueAt } from "./edits";
 import { type FieldSpec, HTTP_FIELDS, type Kind, SET, TEST, textOf, withForm } from "./fields";
+import { inFormWords, requireFields, splitDeny, withoutStalePort } from "./form_items";
 import { placed } from "./placement";
 import { usersOfSet, withItem } from "./references";
 
@@ -64,8 +65,11 @@ export function OpenForm() {
 	);
 	const submit = async (values: Values) => {
 		const entered = withForm(item, fields, values);
+		requireFields(entered, fields);
 		check?.(entered);
-		await edited.checkAndSave(await change(entered));
+		await edited.checkAndSave(await change(entered)).catch((error: Error) => {
+			throw new Error(inFormWords(error.message, fields));
+		});
 		close();
 	};
 	return (
@@ -104,7 +108,33 @@ export interface ListProps {
 	list: Path;
 }
 
+/** `index` is the position in the document, and `rank` the one in evaluation order. */
+type Place = { index: number; rank: number };
+
 const isOrdered = (kind: Kind) => kind !== SET && kind !== TEST;
+
+/** Returns the item of a form, and a second one if it needs that. */
+function itemsOf({ edited, kind, list }: ListProps, entered: Item, old: Item): [Item, Item?] {
+	if (kind === TEST) return [withoutStalePort(entered, old)];
+	const [item, second] = splitDeny(entered, old);
+	return [item, second && { ...second, id: unusedId(listAt(edited.policy, list), String(second.id)) }];
+}
+
+async function withAdded(props: ListProps, entered: Item) {
+	const { edited, kind, list } = props;
+	const [item, second] = itemsOf(props, entered, kind.blank);
+	if (!isOrdered(kind)) return inserted(edited.policy, list, item);
+	const next = await placed(edited.policy, list, item, edited.validate);
+	return second ? placed(next, list, second, edited.validate) : next;
+}
+
+async function withEdited(props: ListProps & Place, entered: Item) {
+	const { edited, list, index, rank } = props;
+	const old = valueAt(edited.policy, [...list, index]) as Item;
+	const [item, second] = itemsOf(props, entered, old);
+	const next = withItem(edited.policy, [...list, index], item, item.id === old.id ? [] : await edited.runTests());
+	return second ? inserted(next, list, second, rank + 1) : next;
+}
 
 export const AddButton = ({ edited, kind, list, to, blank }: ListProps & { to?: string; blank?: Item }) => (
 	<FormOpener
@@ -115,9 +145,7 @@ export const AddButton = ({ edited, kind, list, to, blank }: ListProps & { to?: 
 		item={{ ...kind.blank, ...blank }}
 		fields={kind.fields}
 		check={kind.check}
-		change={(item) =>
-			isOrdered(kind) ? placed(edited.policy, list, item, edited.validate) : inserted(edited.policy, list, item)
-		}
+		change={(item) => withAdded({ edited, kind, list }, item)}
 	/>
 );
 
@@ -130,7 +158,8 @@ function requireUnused(policy: Mapping, set: string) {
 		);
 }
 
-export function ItemActions({ edited, kind, list, index, rank }: ListProps & { index: number; rank: number }) {
+export function ItemActions(props: ListProps & Place) {
+	const { edited, kind, list, index, rank } = props;
 	const { policy, save } = edited;
 	const path = [...list, index];
 	const item = valueAt(policy, path) as Item;
@@ -142,7 +171,8 @@ export function ItemActions({ edited, kind, list, index, rank }: ListProps & { i
 			aria-label={label}
 			title={label}
 			disabled={isUnavailable}
-			onClick={() =>
+			onClick={(event) =>
+				isFirstClick(event) &&
 				Promise.resolve()
 					.then(action)
 					.catch((error: Error) => toast(error.message, "bad"))
@@ -161,7 +191,7 @@ export function ItemActions({ edited, kind, list, index, rank }: ListProps & { i
 			item,
 			fields,
 			check: kind.check,
-			change: (next) => withItem(policy, path, next),
+			change: (next) => withEdited(props, next),
 		});
 	const remove = () => {
 		if (kind === SET) requireUnused(policy, String(item.id));

@@ -15,7 +15,7 @@ import { Table } from "../../../ui/table";
 import { Action, Permissions, Selectors } from "../cells";
 import { DraftBar } from "../draft_bar";
 import { useCurrentRevision } from "../status";
-import { compareLists, type Mark, nameOf } from "./draft_marks";
+import { compareLists, type LaterVersion, laterVersions, type Mark, nameOf } from "./draft_marks";
 import { type Current, type EditedPolicy, loadCurrent, TABLE_RULES_MAX, useEditedPolicy } from "./edited_policy";
 import { type Item, inOrder, listAt, withValue } from "./edits";
 import { DEFAULTS, FORWARD, GROUP, INJECTION, RULE, SET, TEST } from "./fields";
@@ -23,6 +23,7 @@ import { FixableWarnings } from "./fixable_warnings";
 import { AddButton, FormOpener, ItemActions, type ListProps, OpenForm, openForm } from "./item_form";
 import { ReplacedPresets } from "./presets";
 import { FirstSteps, Shortcuts } from "./shortcuts";
+import { forgetSteps, UndoButton } from "./undo";
 
 const SHOWN_GROUPS_MAX = 50;
 const SECTIONS = [
@@ -43,6 +44,23 @@ function detailsOf({ id, name, description, enabled, action, expect, expires, ..
 
 const DraftMark = ({ mark }: { mark?: Mark }) => (mark ? <Badge tone="info">Draft: {mark}</Badge> : null);
 
+/** The row still shows what the draft started from, although that is no longer in force. */
+const LaterMark = ({ edited, version }: { edited: EditedPolicy; version?: LaterVersion }) =>
+	version && (!version.item || version.isChanged) ? (
+		<Badge tone="warn">
+			{version.item ? "Differs" : "Not"} in revision {edited.later?.revision}
+		</Badge>
+	) : null;
+
+interface ItemsProps extends ListProps {
+	/** The owner of rules that count hits. */
+	group?: Item;
+	uses: RuleUsage[];
+	/** The items from before the draft, and those of a revision that was written since. */
+	base: Item[];
+	later?: Item[];
+}
+
 const Deleted = ({ items, noun }: { items: Item[]; noun: string }) =>
 	items.length ? (
 		<p class="muted">
@@ -50,9 +68,9 @@ const Deleted = ({ items, noun }: { items: Item[]; noun: string }) =>
 		</p>
 	) : null;
 
-/** `group` is the owner of rules that count hits. `base` has the items from before the draft. */
-function Items({ group, uses, base, ...list }: ListProps & { group?: Item; uses: RuleUsage[]; base: Item[] }) {
-	const { marks, deleted } = useMemo(
+function Items({ group, uses, base, later, ...list }: ItemsProps) {
+	const versions = later && laterVersions(base, later);
+	const { origins, marks, deleted } = useMemo(
 		() => compareLists(base, listAt(list.edited.policy, list.list)),
 		[list.edited, String(list.list)],
 	);
@@ -84,7 +102,8 @@ function Items({ group, uses, base, ...list }: ListProps & { group?: Item; uses:
 						<strong>{item.id}</strong>
 					</a>
 				)}{" "}
-				<DraftMark mark={marks[rank]} />
+				<DraftMark mark={marks[rank]} />{" "}
+				<LaterMark edited={list.edited} version={versions?.get(origins[rank] ?? item)} />
 				<p class="muted small">{item.description}</p>
 			</>
 		),
@@ -125,9 +144,10 @@ interface GroupProps extends Ranked {
 	/** The group before the draft. */
 	origin?: Item;
 	mark?: Mark;
+	version?: LaterVersion;
 }
 
-function Group({ edited, uses, item, index, rank, origin, mark }: GroupProps) {
+function Group({ edited, uses, item, index, rank, origin, mark, version }: GroupProps) {
 	const { id, description, sources, mode, enabled, default_action, threat_action, any_resolver } = item;
 	const rules = { edited, kind: RULE, list: ["source_groups", index, "rules"] };
 	const actions = (
@@ -145,6 +165,7 @@ function Group({ edited, uses, item, index, rank, origin, mark }: GroupProps) {
 		<Card title={String(id)} note={description} actions={mayWritePolicy() && actions}>
 			<div class="row">
 				<DraftMark mark={mark} />
+				<LaterMark edited={edited} version={version} />
 				<Action enabled={enabled} />
 				<Selectors of={{ ...Object(sources), mode, threat_action, any_resolver }} kind={GROUP} />
 			</div>
@@ -154,7 +175,13 @@ function Group({ edited, uses, item, index, rank, origin, mark }: GroupProps) {
 					<a href={withQuery("/policy/suggestions", { group: id })}>suggested rules</a> before you enforce it.
 				</Notice>
 			)}
-			<Items {...rules} group={item} uses={uses} base={listAt(origin, ["rules"])} />
+			<Items
+				{...rules}
+				group={item}
+				uses={uses}
+				base={listAt(origin, ["rules"])}
+				later={version && listAt(version.item, ["rules"])}
+			/>
 			<div class="muted">
 				If no rule matches:{" "}
 				{default_action ? <Action action={String(default_action)} mode={mode} /> : "the next group decides"}
@@ -163,13 +190,39 @@ function Group({ edited, uses, item, index, rank, origin, mark }: GroupProps) {
 	);
 }
 
+function DefaultPolicy({ edited }: { edited: EditedPolicy }) {
+	const { policy, base, later } = edited;
+	const version = later && { item: later.policy, isChanged: later.policy.default_policy !== base.default_policy };
+	return (
+		<div class="card">
+			<div class="row spread">
+				<div>
+					If no group decides: <Action action={String(policy.default_policy ?? "as in config.yaml")} />
+					<DraftMark mark={policy.default_policy === base.default_policy ? undefined : "changed"} />
+					<LaterMark edited={edited} version={version} />
+				</div>
+				{mayWritePolicy() && (
+					<FormOpener
+						title="Change the default"
+						edited={edited}
+						item={policy}
+						fields={DEFAULTS.fields}
+						change={(next) => next}
+					/>
+				)}
+			</div>
+		</div>
+	);
+}
+
 function Sections({ edited }: { edited: EditedPolicy }) {
-	const { policy, base } = edited;
+	const { policy, base, later } = edited;
 	const { q, group } = Object.fromEntries(useUrl().searchParams);
 	const hits = useGet<RulePage>(`policy/rules?limit=${TABLE_RULES_MAX}`, 5000).data;
 	const uses = hits?.items ?? [];
 	const all = ranked(listAt(policy, ["source_groups"]));
 	const { origins, marks, deleted } = compareLists(listAt(base, ["source_groups"]), listAt(policy, ["source_groups"]));
+	const versions = later && laterVersions(listAt(base, ["source_groups"]), listAt(later.policy, ["source_groups"]));
 	const groups = all.filter(({ item }) => (!group || String(item.id) === group) && contains(item, q));
 	return (
 		<>
@@ -183,29 +236,14 @@ function Sections({ edited }: { edited: EditedPolicy }) {
 					uses={uses}
 					origin={origins[each.rank]}
 					mark={marks[each.rank]}
+					version={versions?.get(origins[each.rank] ?? each.item)}
 				/>
 			))}
 			<Deleted items={deleted} noun={GROUP.noun} />
 			{groups.length > SHOWN_GROUPS_MAX && (
 				<Notice tone="info">Search to see the other {exact(groups.length - SHOWN_GROUPS_MAX)} groups.</Notice>
 			)}
-			<div class="card">
-				<div class="row spread">
-					<div>
-						If no group decides: <Action action={String(policy.default_policy ?? "as in config.yaml")} />
-						<DraftMark mark={policy.default_policy === base.default_policy ? undefined : "changed"} />
-					</div>
-					{mayWritePolicy() && (
-						<FormOpener
-							title="Change the default"
-							edited={edited}
-							item={policy}
-							fields={DEFAULTS.fields}
-							change={(next) => next}
-						/>
-					)}
-				</div>
-			</div>
+			<DefaultPolicy edited={edited} />
 			{SECTIONS.filter(({ key }) => !group || group === key).map(({ key, title, kind }) => (
 				<Card
 					key={key}
@@ -218,6 +256,7 @@ function Sections({ edited }: { edited: EditedPolicy }) {
 						kind={kind}
 						list={[key]}
 						base={listAt(base, [key])}
+						later={later && listAt(later.policy, [key])}
 						group={kind === FORWARD ? { id: key } : undefined}
 						uses={uses}
 					/>
@@ -231,7 +270,10 @@ function Document({ current, onReset }: { current: Current; onReset(): void }) {
 	const edited = useEditedPolicy(current);
 	return (
 		<>
-			<DraftBar onReset={onReset}>{!(edited instanceof Error) && <Shortcuts edited={edited} />}</DraftBar>
+			<DraftBar onReset={onReset}>
+				{!(edited instanceof Error) && <Shortcuts edited={edited} />}
+				<UndoButton />
+			</DraftBar>
 			{!(edited instanceof Error) && <FixableWarnings current={current} policy={edited.policy} />}
 			<ReplacedPresets key={current.source.revision} />
 			{edited instanceof Error ? (
@@ -253,12 +295,17 @@ export function PolicyTable({ whenTooLarge }: { whenTooLarge: ComponentChildren 
 		if (current.data !== undefined && current.data?.source.revision !== revision) current.reload();
 	}, [revision, current.data === undefined]);
 	useEffect(() => () => openForm.set(null), []);
+	useEffect(() => forgetSteps, []);
+	const reset = () => {
+		forgetSteps();
+		setResetCount(resetCount + 1);
+	};
 	return (
 		<>
 			<Loaded resource={current}>
 				{(data) =>
 					data ? (
-						<Document current={data} onReset={() => setResetCount(resetCount + 1)} />
+						<Document current={data} onReset={reset} />
 					) : (
 						<>
 							<Notice tone="info">This policy is too large for forms. Change it in the editor.</Notice>

@@ -49,28 +49,39 @@ function withGroupRenamed(policy: Mapping, from: string, to: string) {
 	}, policy);
 }
 
+/** The group and the rule that decide a test. */
+type Decider = { group: string; rule: string };
+
 /** Returns the names by which a test can demand each group and rule, in document order. */
 const deciderNames = (policy: Mapping) =>
-	[...listAt(policy, ["source_groups"]), { id: "inbound", rules: policy.inbound }].flatMap((group) => [
-		String(group.id),
-		...listAt(group, ["rules"]).flatMap(({ id }) => [String(id), `${group.id}/${id}`]),
+	[...listAt(policy, ["source_groups"]), { id: "inbound", rules: policy.inbound }].flatMap(({ id, rules }) => [
+		{ name: String(id), group: String(id), rule: "" },
+		...listAt(rules, []).flatMap((rule) =>
+			[String(rule.id), `${id}/${rule.id}`].map((name) => ({ name, group: String(id), rule: String(rule.id) })),
+		),
 	]);
 
-/** A test keeps a name that another rule still has, because it may mean that rule. */
-function withTestsRenamed(before: Mapping, after: Mapping) {
+/** Several rules can have the name in a test. It means the one that decides it, and otherwise keeps the name. */
+function withTestsRenamed(before: Mapping, after: Mapping, deciders: Decider[]) {
 	const [oldNames, newNames] = [deciderNames(before), deciderNames(after)];
-	return listAt(after, ["tests"]).reduce((changed, { rule }, index) => {
-		const name = !newNames.includes(String(rule)) && newNames[oldNames.indexOf(String(rule))];
-		return name && rule !== undefined ? withValue(changed, ["tests", index, "rule"], name) : changed;
+	return listAt(after, ["tests"]).reduce((changed, test, index) => {
+		const hasName = ({ name }: { name: string }) => name === String(test.rule);
+		const { group, rule } = deciders[index] ?? {};
+		let place = oldNames.findIndex((each) => hasName(each) && each.group === group && each.rule === rule);
+		if (place < 0 && !newNames.some(hasName)) place = oldNames.findIndex(hasName);
+		const next = newNames[place];
+		return next && !hasName(next) && test.rule !== undefined
+			? withValue(changed, ["tests", index, "rule"], next.name)
+			: changed;
 	}, after);
 }
 
 /** Replaces the item at the path. If its name changes, its users follow. */
-export function withItem(policy: Mapping, path: Path, item: Item) {
+export function withItem(policy: Mapping, path: Path, item: Item, deciders: Decider[] = []) {
 	const [old, next] = [valueAt(policy, path) as Item, withValue(policy, path, item)];
 	if (old.id === item.id) return next;
 	const [from, to] = [String(old.id), String(item.id)];
 	if (path[0] === "sets") return withSetRenamed(next, from, to);
 	const isGroup = path[0] === "source_groups" && path.length === 2;
-	return withTestsRenamed(policy, isGroup ? withGroupRenamed(next, from, to) : next);
+	return withTestsRenamed(policy, isGroup ? withGroupRenamed(next, from, to) : next, deciders);
 }
