@@ -91,6 +91,9 @@ TEST_CASE("decryption, HTTP restrictions, certificates and secrets get a sentenc
 	CHECK(change(with_tls(get), with_tls(get, "", web))
 		      .contains("Now: TLS is decrypted; all requests are allowed."));
 	CHECK(change(with_tls(any), with_tls(any, "", web)).empty());
+	const std::string again =
+		text("{id: b, action: allow, match: {hosts: [a.test], dst_ports: [443], tls: {", get, "}}}");
+	CHECK(change(with_tls(get), with_tls(get, "", again)).empty());
 	CHECK(change(with_tls(""), with_tls("server_san: [a.test]"))
 		      .contains("valid certificates with the name a.test"));
 	const std::string secret =

@@ -7,6 +7,7 @@
 #include "policy/injection.h"
 
 #include <algorithm>
+#include <set>
 
 namespace neuwerk::access_review {
 
@@ -131,6 +132,10 @@ void add_rules(Clauses &clauses, const names::PolicyView &view, const names::Att
 	if (last != steps.end())
 		passes_rest = last->passes;
 	steps.erase(last, steps.end());
+	std::set<std::string> subjects; // A rule with the same conditions as an earlier one decides nothing.
+	std::erase_if(steps, [&](const names::Checks::Step &step) {
+		return !subjects.insert(subject_of(step)).second;
+	});
 	while (!steps.empty() && steps.back().passes == passes_rest &&
 	       steps.back().tls->mode == model::TlsMode::intercept)
 		steps.pop_back();

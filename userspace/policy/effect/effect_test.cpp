@@ -186,6 +186,18 @@ TEST_CASE("no fix moves, deletes or narrows anything so that it opens what a rul
 		      .ends_with("every IPv4 destination"));
 }
 
+TEST_CASE("no group is moved so that its clients stop allowing by name, and resolve every name")
+{
+	const auto moves_after = [](std::string_view first_rule) {
+		return has(report("source_groups:\n" +
+				  group("all", "cidrs: [10.0.0.0/8]", text("rules: [", first_rule, ']')) +
+				  office(rule("a", "allow", "hosts: [a.test]")).substr(15) +
+				  group("cameras", "ips: [10.0.0.5]", "default_action: deny")),
+			   "[Move 'cameras'");
+	};
+	CHECK((moves_after("") && !moves_after(rule("web", "allow", "dst_ports: [443]"))));
+}
+
 TEST_CASE("a rule that matches everything cancels the default of its group")
 {
 	CHECK(report(office(rule("all", "allow", ""))) ==

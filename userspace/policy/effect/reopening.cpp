@@ -85,6 +85,30 @@ bool overtakes_any(const std::vector<Item> &items, std::size_t moved, std::size_
 			   [&](std::size_t index) { return is_wanted(items[index]); });
 }
 
+// An allow for any destination resolves every name unless its clients also reach an allow by name. A group
+// that ends their evaluation can hide that one.
+bool ends_allowing_by_name(const std::vector<SourceGroup> &groups, std::size_t moved, std::size_t next)
+{
+	const auto has_allow = [&](const SourceGroup &group, const auto &is_wanted) {
+		return std::ranges::any_of(group.rules,
+					   [&](const Rule &rule) {
+						   return passes_traffic(group, rule) &&
+							  is_wanted(rule.match);
+					   }) &&
+		       may_share_clients(groups[moved].sources, group.sources);
+	};
+	const auto opens_names = [&](const SourceGroup &group) {
+		return has_allow(group, std::not_fn(model::has_names));
+	};
+	const auto lists_names = [&](const SourceGroup &group) {
+		return has_allow(group, [](const model::Match &match) {
+			return has_names(match) || has_destination_sets(match);
+		});
+	};
+	return overtakes_any(groups, next, by_priority(groups).front(), opens_names) &&
+	       overtakes_any(groups, moved, next, lists_names);
+}
+
 bool group_move_reopens(const std::vector<SourceGroup> &groups, std::size_t moved, std::size_t next)
 {
 	const SourceGroup &group = groups[moved];
@@ -109,7 +133,8 @@ bool move_reopens(const model::Policy &policy, const Edit &edit)
 			       std::span(policy.inbound).subspan(next, moved - next),
 			       [](const InboundRule &rule) { return rule.denies && is_enabled(rule); });
 	if (at.size() == 1)
-		return group_move_reopens(policy.source_groups, moved, next);
+		return group_move_reopens(policy.source_groups, moved, next) ||
+		       ends_allowing_by_name(policy.source_groups, moved, next);
 	const SourceGroup &group = policy.source_groups[at.front()];
 	return passes_traffic(group, group.rules[moved]) &&
 	       overtakes_any(group.rules, moved, next, closes_traffic);
