@@ -206,7 +206,7 @@ class Policy(SetsTest):
         eventually(lambda: len(self.threats("--feed", "intel", "--feed", "noise")) == 3, "three findings")
         self.assertEqual({name: (each["observation_layer"], each["severity"], each["source_group"], each["sample_src_ips"])
                           for name, each in self.threats("--alertable", "--feed", "intel", "--feed", "noise").items()},
-                         {"192.0.2.66": ("l4", "critical", "default", [CLIENT]), "c2.bad.example": ("dns", "critical", "clients", [CLIENT])})
+                         {"192.0.2.66": ("l4", "critical", "clients", [CLIENT]), "c2.bad.example": ("dns", "critical", "clients", [CLIENT])})
         self.assertEqual(self.metric("neuwerk_threat_alertable_matches_total", feed="intel"), 2)
         silence = self.appliance.ctl("threat", "silence", "192.0.2.66", "--reason", "our scanner")
         self.assertEqual(list(self.threats("--feed", "intel")), ["c2.bad.example"])
