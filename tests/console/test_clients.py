@@ -9,7 +9,7 @@ from browser import TIMEOUT_S, ConsoleTest, Keys
 from lab.appliance import eventually, main
 from lab.dns_proxy import exchange, query, reaches
 from lab.hosts import CLIENT, FAR
-from lab.office import Visit, passes
+from lab.office import POLICY, Visit, passes
 
 MARKUP = "<u>x</u>"
 
@@ -68,6 +68,26 @@ class Clients(ConsoleTest):
         browser.fill(confirm="")
         browser.click("Apply")
         self.assertRegex(browser.wait(lambda: browser.find(".toast", "a late warning"), "the result").text, r"enforced\. a late warning$")
+
+    def test_the_review_says_how_many_warnings_and_flows_it_leaves_out(self):
+        browser = self.browser
+        self.addCleanup(self.appliance.apply, POLICY.read_text())
+        last = "      - {id: payments,"
+        copies = "".join(f"      - {{id: mail-{number}, action: deny, match: {{proto: tcp, dst_ports: [25]}}}}\n" for number in range(24))
+        self.appliance.apply(POLICY.read_text().replace(last, copies + last).replace("203.0.113.80", FAR).replace("[80]", "[5432]"))
+        for _ in range(21):
+            self.enterContext(self.appliance.client.connect((FAR, 5432)))
+        browser.go("/policy/history", f"Revision {self.appliance.ctl('policy', 'status')['revision']} current")
+        browser.click("Roll back")
+        browser.see("This interrupts", "The list covers only 20 of them")
+        self.inspect("cut-flows")
+        browser.go("/policy/editor?line=1", "25 warnings")
+        browser.paste("# a note\n")
+        browser.click("Review changes")
+        browser.see("Only 20 of 25 are listed")
+        browser.press(Keys.ESCAPE)
+        browser.click("Discard")
+        browser.click("Discard", "[type=submit]")
 
     def test_threats_say_whether_earlier_traffic_passed_and_are_found_by_name_label_and_group(self):
         browser, staging = self.browser, "10.0.0.200"

@@ -7,6 +7,7 @@ import { navigate } from "../../lib/router";
 import { Field, Form, type Values } from "../../ui/form";
 import type { Parent } from "../../ui/layout";
 import { Loaded, Notice, toast, Warnings } from "../../ui/states";
+import { CutNote } from "../../ui/table";
 import { ConfirmTime, confirmSeconds, PendingNotice } from "./confirm_time";
 import { asBase, loadSource } from "./draft";
 import { withoutUnsetKeys } from "./generated_yaml";
@@ -150,6 +151,7 @@ function Validated({ revise, children, ...step }: StepProps & Parent & { revise(
 			<Loaded resource={validation}>
 				{() => <Problems problems={problems} text={text} onFixed={(text) => revise({ ...reviewed, text })} />}
 			</Loaded>
+			<CutNote shown={PROBLEMS_MAX} total={validation.data?.diagnostics.length ?? 0} />
 			{valid === false && <WayForward {...props} {...{ problems, revise, reviewed }} />}
 			{valid && <Effect key={current.revision} text={text} />}
 			<TextDiff from={current.text} to={text} />

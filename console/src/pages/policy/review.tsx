@@ -5,6 +5,7 @@ import type { PolicyDifference, PolicyTestRun } from "../../lib/api_types";
 import { capitalised, exact, plural } from "../../lib/format";
 import { useLoad } from "../../lib/resource";
 import { Loaded, Notice, Warnings } from "../../ui/states";
+import { CutNote } from "../../ui/table";
 import { AccessChanges, describe } from "./access";
 import { loadEditorModule } from "./draft";
 import { inConsoleWords } from "./messages";
@@ -67,6 +68,9 @@ function FlowEffect({ flows, ending_flows }: PolicyDifference) {
 					{flow}
 				</p>
 			))}
+			{ending_flows && ending_flows.length < flows.ending && (
+				<p class="small">The list covers only {ending_flows.length} of them.</p>
+			)}
 		</Notice>
 	);
 }
@@ -82,6 +86,7 @@ function TestResults({ tests }: Pick<PolicyTestRun, "tests">) {
 					<strong>{name}:</strong> {detail}
 				</p>
 			))}
+			<CutNote shown={FAILED_TESTS_MAX} total={failed.length} />
 		</Notice>
 	);
 }
