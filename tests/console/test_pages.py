@@ -245,7 +245,7 @@ class Console(ConsoleTest):
         browser.go("/accounts")
         browser.click("New account")
         browser.press("deploy", Keys.ENTER)
-        browser.open_row("deploy")
+        browser.open_row("deploy", "Tokens")
         browser.click("New token")
         browser.press("pipeline", Keys.ENTER)
         token = browser.wait(lambda: browser.find("pre"), "the token").text
@@ -260,7 +260,7 @@ class Console(ConsoleTest):
         browser.go("/clients", "Your role sees no data about clients")
         browser.log_in()
         browser.go("/accounts")
-        browser.open_row("deploy")
+        browser.open_row("deploy", "Tokens")
         browser.click("Revoke")
         browser.click("Revoke", "[type=submit]")
         browser.row("revoked")
