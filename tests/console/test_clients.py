@@ -160,7 +160,8 @@ class Clients(ConsoleTest):
         browser = self.browser
         passes(self.appliance, Visit(CLIENT, f"{MARKUP}.example.com", 443))
         browser.go(f"/clients/{CLIENT}", "group ci-runners")
-        browser.row("git.example.com (inferred)", "tcp/443")
+        browser.row("git.example.com", "tcp/443")
+        browser.row("git.example.com (inferred)", "tcp/9418")
         browser.click("Set a label")
         browser.press(MARKUP, Keys.ENTER)
         browser.wait(lambda: browser.find("h1", MARKUP), "the label")

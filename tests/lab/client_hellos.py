@@ -1,25 +1,11 @@
 """Builds a TLS ClientHello and the QUIC Initial packets that carry it."""
-import contextlib
 import hmac
-import ssl
 import struct
-from collections.abc import Sequence
 
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
-
-def hello_for(name: str | None, protocols: Sequence[str] = (), curve: str = "") -> bytes:
-    """Returns OpenSSL's ClientHello in its TLS record."""
-    context, out = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), ssl.MemoryBIO()
-    context.check_hostname = False  # It would require a name.
-    if protocols:
-        context.set_alpn_protocols(protocols)
-    if curve:
-        context.set_ecdh_curve(curve)
-    with contextlib.suppress(ssl.SSLWantReadError):
-        context.wrap_bio(ssl.MemoryBIO(), out, server_hostname=name).do_handshake()
-    return out.read()
+from lab.hosts import hello_for
 
 
 def hello_of(name: str | None) -> bytes:

@@ -10,6 +10,7 @@ import ssl
 import struct
 import subprocess
 import threading
+from collections.abc import Sequence
 
 CLIENT = "10.0.0.2"
 APPLIANCE = "203.0.113.1"  # as the outside sees it: SNAT
@@ -72,6 +73,19 @@ class Host:
         is_plain = command[:2] == Host.command(self)
         with self.entered() if is_plain else contextlib.nullcontext():  # This spares the start of nsenter.
             return subprocess.run(command[2:] if is_plain else command, capture_output=True, text=True, **more)
+
+
+def hello_for(name: str | None, protocols: Sequence[str] = (), curve: str = "") -> bytes:
+    """Returns OpenSSL's ClientHello in its TLS record."""
+    context, out = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), ssl.MemoryBIO()
+    context.check_hostname = False  # It would require a name.
+    if protocols:
+        context.set_alpn_protocols(protocols)
+    if curve:
+        context.set_ecdh_curve(curve)
+    with contextlib.suppress(ssl.SSLWantReadError):
+        context.wrap_bio(ssl.MemoryBIO(), out, server_hostname=name).do_handshake()
+    return out.read()
 
 
 def send_stray_segment(host, source, destination):

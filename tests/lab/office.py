@@ -10,10 +10,12 @@ from typing import NamedTuple
 
 from lab.appliance import Appliance
 from lab.dns_proxy import NEIGHBOUR, Upstream, exchange, open_world, query, with_proxy
-from lab.hosts import CLIENT, FAR, TcpServer, echo
+from lab.hosts import CLIENT, FAR, TcpServer, echo, hello_for
 
 POLICY = Path(__file__).with_name("office_policy.yaml")
 API = ("127.0.0.1", 8443)  # in the appliance's namespace
+TLS_PORTS = (443, 993)
+SHARED = "198.18.0.1"
 CONNECT_TIMEOUT_S = 0.05
 WAVE_PERIOD_S = 70
 
@@ -34,19 +36,20 @@ VISITS = [
 
 
 def publish(appliance: Appliance, upstream: Upstream, hostnames: list[str]) -> None:
-    """Gives each name a public address, because a wildcard or a feed opens no private one."""
-    for number, hostname in enumerate(hostnames, 1):
-        address = upstream.add(hostname, f"198.18.0.{number}", ttl_s=300)
-        appliance.internet.run("ip", "route", "add", "local", address, "dev", "lo", check=True)
+    """Gives all names one address, as a CDN does. It is public, because a wildcard or a feed opens no private one."""
+    appliance.internet.run("ip", "route", "add", "local", SHARED, "dev", "lo", check=True)
+    for hostname in hostnames:
+        upstream.add(hostname, SHARED, ttl_s=300)
 
 
 def passes(appliance: Appliance, visit: Visit, timeout_s: float = CONNECT_TIMEOUT_S) -> bool:
-    """Resolves the destination, connects and exchanges data."""
+    """Resolves the destination, connects and exchanges data. On a TLS port, the data shows the name."""
+    is_tls = visit.port in TLS_PORTS and visit.destination != FAR
     with contextlib.suppress(OSError):
         addresses = [FAR] if visit.destination == FAR else exchange(appliance.client, query(visit.destination), visit.client).addresses
         for address in addresses:
             with appliance.client.connect((address, visit.port), (visit.client, 0), timeout_s) as connection:
-                connection.sendall(bytes(random.randint(200, 1400)))
+                connection.sendall(hello_for(visit.destination) if is_tls else bytes(random.randint(200, 1400)))
                 return bool(connection.recv(2048))
     return False
 

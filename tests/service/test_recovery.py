@@ -7,9 +7,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from lab.appliance import Process, eventually, main, rule
-from lab.client_hellos import hello_for
 from lab.dns_proxy import AAAA, PROXY, A, record
-from lab.hosts import FAR
+from lab.hosts import FAR, hello_for
 from lab.service import FAR6, HTTP, NAME, OTHER_NAME, RESET, TLS_RULE_ON_HTTP_PORT, ServiceTest, request, tls_rule
 
 SNAT, ALONE6, PORT = "203.0.113.9", "2001:db8:f::11", 3128

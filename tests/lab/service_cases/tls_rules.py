@@ -13,8 +13,7 @@ from dataclasses import dataclass
 
 from lab.appliance import eventually, measured, rule
 from lab.certificates import certify
-from lab.client_hellos import hello_for
-from lab.hosts import FAR, TcpServer
+from lab.hosts import FAR, TcpServer, hello_for
 from lab.origins import server_context
 from lab.service import ADDRESSES, HTTPS, HTTPS12, NAME, OTHER_NAME, RESET, ServiceTest, document, request, tls_rule
 
