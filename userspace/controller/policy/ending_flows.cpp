@@ -10,6 +10,9 @@
 
 namespace neuwerk::daemon {
 
+// A TCP flow keeps its entry for a while after a reset, or after both sides have closed it.
+constexpr std::string_view closed_state = "closing";
+
 std::optional<model::Packet> first_packet_of(const v1::Flow &flow)
 {
 	const bool is_inbound = flow.direction() == "inbound";
@@ -75,7 +78,8 @@ Result<EndingFlows> count_ending_flows(PollerLink &poller, const Clock &clock,
 	NW_TRY(poller.list_flows(question, [&](const v1::Flow &flow) {
 		if (const auto query = first_packet_of(flow)) {
 			count.judged++;
-			if (ends(flow, *query) && count.ending++ < ending_example_limit_count)
+			if (flow.state() != closed_state && ends(flow, *query) &&
+			    count.ending++ < ending_example_limit_count)
 				count.examples.emplace_back(*query, flow.server_name());
 		}
 		return clock.now() < end;

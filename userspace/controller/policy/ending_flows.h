@@ -25,7 +25,7 @@ using WalkFlow = std::function<nw_decision(const policy::CompiledPolicy &, const
 struct EndingFlows {
 	std::uint64_t active = 0;
 	std::uint64_t judged = 0; // A sample in hash order, if the limits above prevent evaluating all flows.
-	std::uint64_t ending = 0; // `from` lets them pass, `to` does not
+	std::uint64_t ending = 0; // They are open, and `from` lets them pass, `to` does not
 	std::vector<std::pair<model::Packet, std::string>> examples = {}; // ending flows, with hostnames
 };
 // Fails with unavailable when no poller answers.

@@ -76,6 +76,14 @@ TEST_CASE("a flow ends when the new policy denies what the old one allows")
 	CHECK(count_ending_flows(poller, clock, compiled(web), compiled(web_ssh_ping))->ending == 0);
 }
 
+TEST_CASE("a closed connection is not interrupted, but a half-closed one is")
+{
+	FakePoller poller;
+	for (const char *state : {"closing", "half_closed", "established"})
+		poller.flows.emplace_back(flow_to("tcp", 443)).set_state(state);
+	CHECK(count_ending_flows(poller, ManualClock(), compiled(web), compiled(""))->ending == 2);
+}
+
 TEST_CASE("a million flows are sampled within the time limit")
 {
 	ManualClock clock;
