@@ -96,6 +96,9 @@ struct Report {
 	std::uint32_t generation;
 	std::string_view method = {}, path = {}; // empty for a whole connection; the path has no query
 	bool is_repeated = false; // An earlier request of this connection was allowed for this name.
+	// The client uses the explicit port. On the direct path, XDP or the DNS proxy would have reported
+	// this.
+	bool is_first_packet_denial = false;
 };
 
 // One request or tunnel that has ended, for the access log.

@@ -313,6 +313,8 @@ void Gate::report(const Verdict &verdict, Exchange *exchange)
 	Selected &selected = exchange && exchange->selected ? *exchange->selected : *selected_;
 	Report report{selected.connection, verdict, selected.generation};
 	report.is_repeated = verdict.reason == Reason::none && std::exchange(selected.has_allowed, true);
+	report.is_first_packet_denial =
+		is_explicit && verdict.reason == Reason::policy && !selected.selection.has_tls_rule();
 	if (exchange) {
 		report.method = exchange->request.method;
 		report.path = path_of(exchange->resource.target);

@@ -227,6 +227,18 @@ void ServicePlane::publish(dataplane::TrafficEvent event)
 	});
 }
 
+// XDP counts no packet of a connection on the explicit port, so the event of its denial is also its count.
+void ServicePlane::on_event(dataplane::TrafficEvent event)
+{
+	using telemetry::DenialRecord;
+	name_event(event, policy_.generations());
+	context_.events.publish([&] { return telemetry::LiveTraffic{event}; });
+	if (event.kind != NW_EVENT_denied && event.kind != NW_EVENT_audited)
+		return;
+	context_.events.publish([&] { return telemetry::DeniedPackets{event, 1}; });
+	context_.events.publish([&] { return DenialRecord{DenialRecord::Kind::sample, event}; });
+}
+
 void ServicePlane::on_batch(v1::ProxyBatch &batch)
 {
 	for (const v1::ProxyQuery &query : batch.queries())
@@ -242,7 +254,7 @@ void ServicePlane::on_batch(v1::ProxyBatch &batch)
 	if (!context_.startup.is_serving)
 		return;
 	for (const v1::Event &message : batch.events())
-		publish<telemetry::LiveTraffic>(dataplane::from_message(message));
+		on_event(dataplane::from_message(message));
 	for (const v1::Event &message : batch.watched())
 		publish<telemetry::WatchedConnection>(dataplane::from_message(message));
 	for (const v1::ProxyContact &contact : batch.contacts())

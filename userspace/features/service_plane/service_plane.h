@@ -61,6 +61,7 @@ private:
 	void on_batch(v1::ProxyBatch &batch);
 	template <typename Event>
 	void publish(dataplane::TrafficEvent event);
+	void on_event(dataplane::TrafficEvent event);
 	void on_reset(const Endpoint &client, const Endpoint &destination);
 	void resolve(const v1::ProxyQuery &query);
 	[[nodiscard]] std::string fault() const;      // why a needed proxy does not serve

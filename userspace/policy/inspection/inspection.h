@@ -157,6 +157,13 @@ public:
 	// Whether a DNS answer has given this client the destination address for a selected rule.
 	[[nodiscard]] bool is_granted() const;
 
+	// Whether a TLS or HTTP rule takes part in the verdict.
+	[[nodiscard]] bool has_tls_rule() const
+	{
+		return (!candidates_.empty() && candidates_.front().rule) ||
+		       (reporting_ && reporting_->has_tls_rule());
+	}
+
 	// How the rules of groups with any_resolver take part.
 	enum class AnyResolver {
 		unreachable,

@@ -92,7 +92,6 @@ std::string detail_of(const inspection::Verdict &verdict)
 void describe(const Report &report, v1::Event &event)
 {
 	const model::Packet &packet = report.connection.packet;
-	event.set_kind("tls_denied");
 	event.set_verdict(std::string(model::verdict_name(packet_verdict(report.verdict))));
 	event.set_time(format_time(unix_ms()));
 	event.set_generation(report.generation);
@@ -104,6 +103,9 @@ void describe(const Report &report, v1::Event &event)
 	event.set_destination_address(format_address(packet.destination));
 	event.set_destination_port(packet.destination_port);
 	event.set_server_name(bounded_text(report.connection.name));
+	if (report.is_first_packet_denial)
+		return event.set_kind(report.verdict.is_audited() ? "audited" : "denied");
+	event.set_kind("tls_denied");
 	event.set_reason(std::string(inspection::row_of(report.verdict.reason).name));
 	event.set_detail(detail_of(report.verdict));
 	event.set_method(bounded_text(report.method));
@@ -114,6 +116,8 @@ void describe(const Report &report, v1::Event &event)
 
 void Outbox::report(const Report &report)
 {
+	if (report.is_first_packet_denial && report.connection.packet.destination.is_unspecified())
+		return; // The DNS proxy has refused the name, and has recorded that.
 	const bool is_watched =
 		!report.is_repeated && (sets_.is_watched(report.connection.packet.destination) ||
 					sets_.is_watched(report.connection.name));
@@ -121,7 +125,9 @@ void Outbox::report(const Report &report)
 	if ((report.verdict.reason == Reason::none || report.verdict.is_audited()) &&
 	    contacts_.size() < contact_limit_count)
 		contacts_.emplace(report.connection.packet.source, report.connection.packet.destination);
-	if (report.verdict.reason == Reason::none) {
+	// The event `audited` does not count as a connection.
+	if (report.verdict.reason == Reason::none ||
+	    (report.is_first_packet_denial && report.verdict.is_audited())) {
 		if (is_watched && batch_.watched_size() < event_limit_count)
 			describe(report, *batch_.add_watched());
 		const Rule rule{report.generation, report.verdict.decision.group,
@@ -130,7 +136,10 @@ void Outbox::report(const Report &report)
 			hits_[rule]++;
 		else
 			lost_count_++;
-	} else if (batch_.events_size() < event_limit_count) {
+	}
+	if (report.verdict.reason == Reason::none)
+		return;
+	if (batch_.events_size() < event_limit_count) {
 		v1::Event &event = *batch_.add_events();
 		describe(report, event);
 		event.set_time_ns(static_cast<std::uint64_t>(

@@ -61,7 +61,8 @@ private:
 	void refuse(const Case &asked, Reason reason, Rcode rcode, const std::optional<ExtendedError> &error);
 	void send(const Case &asked, Reason reason, std::span<const Address> addresses = {},
 		  Ticket ticket = 0);
-	void publish_answer(const Case &asked, Reason reason, std::span<const Address> addresses);
+	void publish_answer(const Case &asked, Reason reason, std::size_t rcode,
+			    std::span<const Address> addresses);
 	[[nodiscard]] Counts::Group &counts_of(model::GroupNumber group);
 	[[nodiscard]] Counts::Group &counts_of(const Forwarder::Waiter *waiter);
 
@@ -159,6 +160,8 @@ void Proxy::Core::end_probe(const Case &asked, Reason reason, const Answer &answ
 	const auto rcode = static_cast<std::size_t>(answer.rcode);
 	if (asked.client.role == Client::Role::lookup)
 		counts_of(asked.verdict.group).queries.at(static_cast<std::size_t>(reason))++;
+	if (asked.client.role == Client::Role::lookup && policy_)
+		publish_answer(asked, reason, rcode, answer.addresses);
 	probes_.extract(asked.client.source_id)
 		.mapped()({policy_, asked.verdict, reason, rcode_name(rcode),
 			   answer.error ? answer.error->text : "", asked.origin, answer.addresses,
@@ -454,7 +457,8 @@ void Proxy::Core::refuse(const Case &asked, Reason reason, Rcode rcode,
 	send(asked, reason);
 }
 
-void Proxy::Core::publish_answer(const Case &asked, Reason reason, std::span<const Address> addresses)
+void Proxy::Core::publish_answer(const Case &asked, Reason reason, std::size_t rcode,
+				 std::span<const Address> addresses)
 {
 	const NameRules &rules = policy_->rules;
 	const NameVerdict &by = asked.verdict;
@@ -479,7 +483,7 @@ void Proxy::Core::publish_answer(const Case &asked, Reason reason, std::span<con
 			addresses,
 			policy_->generation,
 			asked.query.type,
-			static_cast<std::uint8_t>(number_at(reply_, 2) & flag::rcode),
+			static_cast<std::uint8_t>(rcode),
 			Probe{.verdict = {by.is_allowed}, .reason = reason}.is_allowed(),
 			by.is_allowed && by.denies};
 	});
@@ -488,7 +492,7 @@ void Proxy::Core::publish_answer(const Case &asked, Reason reason, std::span<con
 void Proxy::Core::send(const Case &asked, Reason reason, std::span<const Address> addresses, Ticket ticket)
 {
 	if (policy_)
-		publish_answer(asked, reason, addresses);
+		publish_answer(asked, reason, number_at(reply_, 2) & flag::rcode, addresses);
 	counts_of(asked.verdict.group).queries.at(static_cast<std::size_t>(reason))++;
 	held.reply(ticket, asked.client, reply_);
 }

@@ -94,7 +94,7 @@ public:
 	void receive(ChannelId channel, std::string_view message);
 	// Resolves the name as if the client had asked. It creates no grant or finding.
 	void probe(const Address &client, const Question &question, std::function<void(Probe)> on_result);
-	// The same with all effects of a client's query: grants, findings, counters and the rate limit.
+	// The same with all effects of a client's query: grants, records, counters and the rate limit.
 	// `parent_port` is the server's port if a parent proxy can connect without an address, and otherwise
 	// 0. Such a lookup may end early (optional_lookups.h), unless a rule needs the address.
 	void resolve(const Address &client, const Question &question, std::function<void(Probe)> on_result,
