@@ -1,6 +1,7 @@
 // Implements `neuwerkctl client`, which lists, summarises and labels clients.
 #include "nouns.h"
 #include "base/text.h"
+#include "base/timestamps.h"
 #include "client/inferred_name.h"
 
 namespace neuwerk::cli {
@@ -38,6 +39,20 @@ Json with_marked_names(const Json &destinations)
 	return rows;
 }
 
+std::string listed_workloads(const Json &workloads, const Style &style)
+{
+	Json::Array rows = workloads.items();
+	for (Json &row : rows)
+		for (const char *key : {"first_ms", "last_ms"})
+			row.set(key, format_time_s(static_cast<std::int64_t>(row[key].number() / 1000)));
+	return rows.empty()
+		       ? ""
+		       : listed(rows,
+				{{"WORKLOAD", "name"}, {"FIRST SEEN", "first_ms"}, {"LAST SEEN", "last_ms"}},
+				"", style) +
+				 '\n';
+}
+
 Result<> show_client(Session &session)
 {
 	Query query(client_path(session) + "/summary");
@@ -48,6 +63,7 @@ Result<> show_client(Session &session)
 		if (!session.is_table())
 			return structured(summary, session.style.format);
 		return text(described(client.json, session.style), '\n',
+			    listed_workloads(summary["workloads"], session.style),
 			    listed(with_marked_names(summary["destinations"]),
 				   {{"DESTINATION", "name"},
 				    {"SERVICE", "service"},

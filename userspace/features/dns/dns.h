@@ -11,8 +11,8 @@
 namespace neuwerk::daemon {
 
 class AddressSets;
-class AnsweredNames;
 class FabricNode;
+class InferredNames;
 class PolicyComponent;
 struct ConfigSection;
 
@@ -51,8 +51,7 @@ public:
 	[[nodiscard]] bool is_on() const override;
 	[[nodiscard]] std::shared_ptr<const names::GrantPolicy> active_rules() const override;
 	[[nodiscard]] std::string name_of(const Address &address) const override;
-	[[nodiscard]] telemetry::Hostname name_for(const Address &client,
-						   const Address &address) const override;
+	[[nodiscard]] telemetry::Hostname name_for(const dataplane::TrafficEvent &event) const override;
 	[[nodiscard]] names::Counts counts() const override;
 	[[nodiscard]] Result<names::Probe> probe(const names::Question &question,
 						 const Address &client) const override;
@@ -79,7 +78,7 @@ private:
 	bool needs_retry_ = true;                     // of follow_addresses()
 	std::optional<GrantMaintenance> maintenance_; // only with a proxy
 	std::optional<NamePrefetch> prefetch_;        // likewise
-	std::shared_ptr<AnsweredNames> answers_;      // likewise
+	std::shared_ptr<InferredNames> inferred_;     // likewise
 	telemetry::Subscriptions subscriptions_;
 };
 

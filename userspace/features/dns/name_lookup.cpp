@@ -3,7 +3,7 @@
 #include "features/dns/dns.h"
 
 #include "controller/component/context.h"
-#include "features/dns/answered_names.h"
+#include "features/dns/inferred_names.h"
 #include "policy/dns/connection.h"
 #include "policy/model/private_addresses.h"
 #include "telemetry/events/dns_events.h"
@@ -22,8 +22,18 @@ std::string NameLookup::hint_for(const model::Packet &packet) const
 std::string NameLookup::private_address_hint(const model::Packet &packet) const
 {
 	const auto active = model::is_private_destination(packet.destination) ? active_rules() : nullptr;
-	const std::string name = active ? name_for(packet.source, packet.destination).text : "";
+	const std::string name = active ? name_for({.packet = packet}).text : "";
 	return name.empty() ? "" : names::private_address_hint(active->rules, packet, name);
+}
+
+std::vector<std::string> NameLookup::names_at(const model::Packet &packet) const
+{
+	std::vector<std::string> names;
+	for (names::Grant &grant :
+	     grants({{}, packet.destination, packet.source, shared_name_limit_count, false}).grants)
+		if (names.empty() || names.back() != grant.name)
+			names.push_back(std::move(grant.name));
+	return names;
 }
 
 bool Dns::is_on() const
@@ -51,35 +61,32 @@ std::string Dns::name_of(const Address &address) const
 	return expired.empty() ? name : expired.back().name;
 }
 
-// The answers of all site resolvers are also stored under the unspecified address.
 void Dns::remember_answers()
 {
-	answers_ = std::make_shared<AnsweredNames>();
+	inferred_ = std::make_shared<InferredNames>();
 	const auto remember = [this](const telemetry::AnsweredQuery &query) {
 		const std::string_view name = query.origin.empty() ? query.name : query.origin;
 		const bool is_resolver =
 			std::ranges::any_of(config_.site_resolvers,
 					    [&](const Network &each) { return each.contains(query.client); });
-		for (const Address &address : query.addresses) {
-			answers_->put(query.client, address, name);
-			if (is_resolver)
-				answers_->put({}, address, name);
-		}
+		const Instant now = SystemClock().now(); // the clock of the events
+		for (const Address &address : query.addresses)
+			inferred_->add_answer(query.client, is_resolver, address, name, now);
 	};
 	subscriptions_.push_back(
 		context_.events.subscribe<telemetry::AnsweredQuery>("dns answers", remember));
 }
 
-telemetry::Hostname Dns::name_for(const Address &client, const Address &address) const
+telemetry::Hostname Dns::name_for(const dataplane::TrafficEvent &event) const
 {
-	using telemetry::NameSource;
-	if (!answers_)
+	if (!inferred_)
 		return {};
-	if (std::string name = answers_->find(client, address); !name.empty())
-		return {std::move(name), NameSource::client_lookup};
-	if (std::string name = answers_->find({}, address); !name.empty())
-		return {std::move(name), NameSource::resolver_lookup};
-	return {name_of(address), NameSource::other_lookup};
+	if (telemetry::Hostname own = inferred_->name_for(event); !own.text.empty())
+		return own;
+	std::string name = name_of(event.packet.destination);
+	if (name == inferred_->latest_name(event.packet)) // That lookup has followed the connection.
+		return {};
+	return {std::move(name), telemetry::NameSource::other_lookup};
 }
 
 Result<names::Probe> Dns::probe(const names::Question &question, const Address &client) const

@@ -1,6 +1,7 @@
 // Lets other components query the DNS proxy and its grants.
 #pragma once
 
+#include "dataplane/events/traffic_event.h"
 #include "features/dns/proxy/proxy.h"
 #include "telemetry/events/hostname.h"
 
@@ -9,6 +10,8 @@ class array;
 }
 
 namespace neuwerk::daemon {
+
+inline constexpr std::size_t shared_name_limit_count = 64; // of NameLookup::names_at()
 
 // Selects the grants that match every field that is set.
 struct GrantFilter {
@@ -34,10 +37,12 @@ public:
 	[[nodiscard]] virtual std::shared_ptr<const names::GrantPolicy> active_rules() const = 0;
 	// Returns the name that last resolved to this address, even if its grant has expired, or "".
 	[[nodiscard]] virtual std::string name_of(const Address &address) const = 0;
-	// Infers the name of a connection. Many names share an address, so the client's own lookup comes
-	// first, then that of a site resolver, and then name_of().
-	[[nodiscard]] virtual telemetry::Hostname name_for(const Address &client,
-							   const Address &address) const = 0;
+	// Infers the name of a connection. Many names share an address, so the client's last lookup before
+	// the connection comes first, then that of a site resolver, and then name_of().
+	[[nodiscard]] virtual telemetry::Hostname name_for(const dataplane::TrafficEvent &event) const = 0;
+	// Returns the names that the client's groups have resolved to the destination. They all decide on a
+	// connection that shows no name.
+	[[nodiscard]] std::vector<std::string> names_at(const model::Packet &packet) const;
 	[[nodiscard]] virtual names::Counts counts() const = 0;
 	// Resolves a name as this client would, and waits for the upstreams. Without a proxy, only the rules
 	// are evaluated.

@@ -35,6 +35,8 @@ constexpr std::string_view client_summary_schema = NW_ENVELOPE_SCHEMA R"("step_s
 "name_source": {"type": "string", "description": "as hostname_source of a record; empty for an address"},
 "service": {"type": "string"}, "direction": {"type": "string"}, "verdict": {"type": "string", "enum": ["allowed", "audited", "denied"]},
 "count": {"type": "integer"}, "bytes_out": {"type": "integer"}, "bytes_in": {"type": "integer"}, "last_ms": {"type": "integer"}}}},
+"workloads": {"type": "array", "description": "the Kubernetes pods or nodes that had the address in the period, the latest first",
+"items": {"title": "ClientWorkload", "type": "object", "properties": {"name": {"type": "string"}, "first_ms": {"type": "integer"}, "last_ms": {"type": "integer"}}}},
 "denials": {"type": "array", "items": {"$ref": "#/components/schemas/ClientDestination"}}}, "title": "ClientSummary"})";
 constexpr std::string_view label_schema = R"({"type": "object", "properties": {"label": {"type": "string"}}, "required": ["label"]})";
 // clang-format on

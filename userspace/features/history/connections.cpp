@@ -59,7 +59,7 @@ void ConnectionHistory::replace(Tracked &flow, Handle verdict)
 	flow.latest = nullptr;
 }
 
-void ConnectionHistory::rename(Tracked &flow, const std::string &server_name)
+void ConnectionHistory::rename(Tracked &flow, const Key &key, const std::string &server_name)
 {
 	const bool is_first = flow.name_hash == 0;
 	flow.name_hash = std::hash<std::string>()(server_name);
@@ -67,7 +67,10 @@ void ConnectionHistory::rename(Tracked &flow, const std::string &server_name)
 		return;
 	history::Record named = aggregator_.record_of(flow.entry);
 	named.position.time_ms = flow.start_ms;
+	const bool is_other_name = named.hostname != server_name;
 	set_name(named, server_name);
+	if (is_other_name)
+		set_rule_(named, key, flow.generation);
 	named.amounts = flow.amounts;
 	flow.entry = aggregator_.correct(flow.entry, named);
 }
@@ -81,8 +84,9 @@ void ConnectionHistory::apply_denial(Tracked &flow)
 		replace(flow, std::move(denial));
 }
 
-void ConnectionHistory::on_start(const Event &start)
+void ConnectionHistory::on_start(Event start)
 {
+	set_rule_(start.record, start.key, start.generation);
 	const std::scoped_lock lock(mutex_);
 	const std::int64_t time_ms = start.record.position.time_ms;
 	const Tracked *known = find(start.key, time_ms);
@@ -93,7 +97,7 @@ void ConnectionHistory::on_start(const Event &start)
 	if (!flow.entry)
 		flow.entry = aggregator_.add(start.record);
 	if (shows_name(start.record))
-		rename(flow, start.record.hostname);
+		rename(flow, start.key, start.record.hostname);
 	track(start.key, std::move(flow));
 }
 
@@ -168,7 +172,7 @@ std::optional<history::Record> ConnectionHistory::continuation(const Tracked &fl
 void ConnectionHistory::read(Tracked &flow, const Reading &reading, const Describe &describe)
 {
 	if (!reading.server_name.empty())
-		rename(flow, reading.server_name);
+		rename(flow, reading.key, reading.server_name);
 	apply_denial(flow);
 	const history::Amounts more{0, std::max<std::int64_t>(reading.bytes_out - flow.bytes_out, 0),
 				    std::max<std::int64_t>(reading.bytes_in - flow.bytes_in, 0)};

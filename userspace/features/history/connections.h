@@ -2,7 +2,7 @@
 //
 // 1. The start of a flow counts one allowed connection. Its hostname is usually inferred at that time.
 // 2. A scan or the end of the flow brings its server name, and the connection moves to a record with that
-// name.
+// name and its rule.
 // 3. If the connection is audited, or denied before it has passed with any name, it moves to that record.
 // 4. The bytes of the first minute go to the record that counts the connection.
 // 5. Later, each scan and the end add a record with the new bytes and no count.
@@ -10,7 +10,7 @@
 // Starts, verdicts and scans come from different threads, so they arrive in any order.
 #pragma once
 
-#include "features/history/recent_map.h"
+#include "base/recent_map.h"
 #include "telemetry/history/aggregator.h"
 
 #include <functional>
@@ -44,13 +44,17 @@ public:
 		std::string server_name = {}; // in lower case
 	};
 	using Describe = std::function<history::Record()>;
+	// Gives a record the rule that allows its hostname in that generation.
+	using SetRule = std::function<void(history::Record &, const Key &, std::uint32_t generation)>;
 
-	ConnectionHistory(history::Aggregator &aggregator, std::int64_t now_ms)
-	    : aggregator_(aggregator), since_ms_(now_ms)
+	ConnectionHistory(
+		history::Aggregator &aggregator, std::int64_t now_ms,
+		SetRule set_rule = [](history::Record &, const Key &, std::uint32_t) {})
+	    : aggregator_(aggregator), since_ms_(now_ms), set_rule_(std::move(set_rule))
 	{
 	}
 
-	void on_start(const Event &start);
+	void on_start(Event start);
 	void on_audited(Event audited);
 	void on_denied(const Event &denied, Denial kind);
 	void on_end(const Reading &flow, std::int64_t end_ms, const Describe &describe);
@@ -84,7 +88,7 @@ private:
 	[[nodiscard]] Tracked adopt(const Reading &flow) const;
 	void track(const Key &key, Tracked flow);
 	void replace(Tracked &flow, Handle verdict);
-	void rename(Tracked &flow, const std::string &server_name);
+	void rename(Tracked &flow, const Key &key, const std::string &server_name);
 	void apply_denial(Tracked &flow);
 	[[nodiscard]] std::optional<history::Record> continuation(const Tracked &flow,
 								  const Describe &describe) const;
@@ -92,6 +96,7 @@ private:
 
 	history::Aggregator &aggregator_;
 	const std::int64_t since_ms_;
+	const SetRule set_rule_;
 	std::mutex mutex_;
 	RecentMap<Key, Tracked> recent_{start_limit_count};
 	std::map<Key, Tracked> scanned_; // New flows must not evict these, or their bytes would count twice.

@@ -48,7 +48,7 @@ ConnectionHistory::Denial denial_kind_of(const dataplane::TrafficEvent &event)
 
 HistoryRecorder::HistoryRecorder(Context &context, Dns &dns, Status &status, history::Aggregator &aggregator)
     : context_(context), dns_(dns), status_(status), aggregator_(aggregator),
-      connections_(aggregator, unix_ms())
+      connections_(aggregator, unix_ms(), std::bind_front(&HistoryRecorder::set_rule, this))
 {
 	using namespace telemetry;
 	auto &events = context.events;
@@ -75,18 +75,31 @@ history::Record HistoryRecorder::record_of(const dataplane::TrafficEvent &event,
 			       .hostname = lower(event.server_name),
 			       .group = event.group_name,
 			       .rule = event.rule_name,
-			       .workload = status_.named_sets().selectors().workload_of(packet.source)};
+			       .workload = status_.named_sets().selectors().workload_of(
+				       packet.source, telemetry::start_of(event))};
 	if (packet.protocol == NW_PROTOCOL_TCP || packet.protocol == NW_PROTOCOL_UDP)
 		record.port = is_inbound ? packet.source_port : packet.destination_port;
 	if (!record.hostname.empty()) {
 		record.hostname_source = history::NameSource::observed;
-	} else if (telemetry::Hostname name = is_inbound ? telemetry::Hostname()
-							 : dns_.name_for(packet.source, packet.destination);
+	} else if (telemetry::Hostname name = is_inbound ? telemetry::Hostname() : dns_.name_for(event);
 		   name.is_own()) {
 		record.hostname = std::move(name.text);
 		record.hostname_source = name.source;
 	}
 	return record;
+}
+
+void HistoryRecorder::set_rule(history::Record &record, const ConnectionHistory::Key &key,
+			       std::uint32_t generation)
+{
+	if (record.verdict != Verdict::allowed || record.is_inbound)
+		return;
+	const auto &[client, remote, client_port, port, protocol] = key;
+	if (auto found =
+		    rule_for_name(status_.monitor(), dns_, generation,
+				  {client, remote, protocol, client_port, port, nw_echo_request(protocol)},
+				  record.hostname))
+		std::tie(record.group, record.rule) = std::move(*found);
 }
 
 void HistoryRecorder::on_denial(const telemetry::DenialRecord &denial)
@@ -197,6 +210,7 @@ void HistoryRecorder::on_request(const telemetry::ProxiedRequest &ended)
 			    .protocol = NW_PROTOCOL_TCP,
 			    .destination_port = static_cast<std::uint16_t>(request.destination_port())},
 		 .time_ms = request.time_ms(),
+		 .duration_ms = request.duration_ms(),
 		 .server_name = request.host(),
 		 .group_name = std::string(ended.group),
 		 .rule_name = std::string(ended.rule)});
@@ -217,12 +231,14 @@ bool HistoryRecorder::scan_flows(const v1::ListFlowsRequest &question, const Flo
 		reading.server_name = lower(listed.server_name());
 		const auto describe = [&] {
 			const FlowNames::Names found = flow_names->of(listed);
-			return record_of({.packet = {flow.inside.address, flow.remote.address, flow.protocol,
-						     flow.inside.port, flow.remote.port},
-					  .server_name = listed.server_name(),
-					  .group_name = std::string(found.group),
-					  .rule_name = std::string(found.rule)},
-					 flow.is_inbound);
+			dataplane::TrafficEvent event =
+				telemetry::listed_flow({flow.inside.address, flow.remote.address,
+							flow.protocol, flow.inside.port, flow.remote.port},
+						       listed.age_ms());
+			event.server_name = listed.server_name();
+			event.group_name = found.group;
+			event.rule_name = found.rule;
+			return record_of(event, flow.is_inbound);
 		};
 		connections_.on_open(reading,
 				     flow_names ? ConnectionHistory::Describe(std::ref(describe)) : nullptr);

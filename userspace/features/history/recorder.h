@@ -35,6 +35,7 @@ private:
 	// thread.
 	bool scan_flows(const v1::ListFlowsRequest &question, const FlowNames *flow_names,
 			const std::function<bool()> &goes_on);
+	void set_rule(history::Record &record, const ConnectionHistory::Key &key, std::uint32_t generation);
 	void on_flow(const telemetry::FlowChange &change);
 	void on_batch_end(std::uint64_t lost_count);
 	void on_denial(const telemetry::DenialRecord &denial);

@@ -3,11 +3,13 @@
 
 #include "base/host_name.h"
 #include "base/log.h"
+#include "controller/sets/named/named_sets.h"
 #include "features/dns/dns.h"
 #include "features/logs/port_indexes.h"
 #include "features/logs/logs_config.h"
 #include "features/logs/records/json_line.h"
 #include "features/logs/records/traffic_log.h"
+#include "features/status/flow_names.h"
 #include "features/status/status.h"
 #include "telemetry/events/admin_events.h"
 #include "telemetry/events/dns_events.h"
@@ -32,7 +34,7 @@ std::string logged_hostname(const LogsConfig &config)
 	return uname(&system) == 0 ? parse_host_name(system.nodename).value_or("-") : "-";
 }
 
-void log_query(logs::Router &router, const telemetry::AnsweredQuery &query)
+void log_query(logs::Router &router, const logs::TrafficLog &traffic, const telemetry::AnsweredQuery &query)
 {
 	const bool is_plain = query.is_allowed && !query.is_audited;
 	const logs::Topics topics = is_plain ? topic::dns : topic::dns | topic::denials;
@@ -43,6 +45,7 @@ void log_query(logs::Router &router, const telemetry::AnsweredQuery &query)
 							 : std::pair("dns_denied", Severity::warning);
 	logs::JsonLine line(kind, severity, unix_ms(), router.node);
 	line.add("source_address", format_address(query.client));
+	line.add("workload", traffic.workload_of(query.client, Instant::max()));
 	line.add("hostname", query.name.empty() ? "." : query.name);
 	line.add("query_type", query_type_name(query.type));
 	line.add("response", names::rcode_name(query.rcode));
@@ -54,7 +57,8 @@ void log_query(logs::Router &router, const telemetry::AnsweredQuery &query)
 	router.publish(topics, line.finish());
 }
 
-void log_request(logs::Router &router, const telemetry::ProxiedRequest &ended)
+void log_request(logs::Router &router, const logs::TrafficLog &traffic,
+		 const telemetry::ProxiedRequest &ended)
 {
 	const v1::ProxyRequest &request = ended.request;
 	logs::JsonLine line("request", request.reason().empty() ? Severity::info : Severity::notice,
@@ -62,6 +66,10 @@ void log_request(logs::Router &router, const telemetry::ProxiedRequest &ended)
 	line.add("result", request.result());
 	line.add("source_address", request.source_address());
 	line.add("source_port", request.source_port());
+	line.add("workload",
+		 traffic.workload_of(parse_address(request.source_address()).value_or(Address()),
+				     telemetry::start_of({.time_ms = request.time_ms(),
+							  .duration_ms = request.duration_ms()})));
 	line.add("destination_address", request.destination_address());
 	line.add("destination_port", request.destination_port());
 	line.add("method", request.method());
@@ -115,6 +123,12 @@ Logs::Logs(Context &context, PolicyComponent &policy, Dns &dns, Status &status)
 	for (const logs::OutputSettings &output : context.config.of<LogsConfig>().outputs)
 		router_->add(output, context.clock);
 	traffic_ = std::make_unique<logs::TrafficLog>(*router_, std::bind_front(&Dns::name_for, &dns));
+	traffic_->workload_of =
+		std::bind_front(&sets::SelectorSets::workload_of, &status.named_sets().selectors());
+	traffic_->set_rule = [&status, &dns](dataplane::TrafficEvent &event, std::string_view name) {
+		if (auto found = rule_for_name(status.monitor(), dns, event.generation, event.packet, name))
+			std::tie(event.group_name, event.rule_name) = std::move(*found);
+	};
 	traffic_->ifindex_of =
 		std::bind_front(&PortIndexes::find,
 				std::make_shared<PortIndexes>(context.config.dataplane.ports, context.clock));
@@ -162,10 +176,10 @@ void Logs::subscribe()
 	telemetry::EventFeed &events = context_.events;
 	if (router_->wants(topic::dns | topic::denials))
 		subscriptions_.push_back(events.subscribe<telemetry::AnsweredQuery>(
-			"logs", [this](const auto &query) { log_query(*router_, query); }));
+			"logs", [this](const auto &query) { log_query(*router_, *traffic_, query); }));
 	if (router_->wants(topic::requests))
 		subscriptions_.push_back(events.subscribe<telemetry::ProxiedRequest>(
-			"logs", [this](const auto &ended) { log_request(*router_, ended); }));
+			"logs", [this](const auto &ended) { log_request(*router_, *traffic_, ended); }));
 	if (router_->wants(topic::admin))
 		subscriptions_.push_back(events.subscribe<telemetry::AdminRequest>(
 			"logs", [this](const auto &ended) { log_admin_request(*router_, ended); }));

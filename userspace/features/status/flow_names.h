@@ -20,9 +20,18 @@ public:
 	[[nodiscard]] Names of(const v1::Flow &flow) const;
 
 private:
+	[[nodiscard]] nw_decision decide(const model::Packet &packet, const telemetry::Hostname &name) const;
+
 	const NameLookup *dns_;
 	std::optional<policy::CompiledPolicy> tables_;
 	std::shared_ptr<const names::GrantPolicy> name_rules_; // of the same generation, or null
 };
+
+// The event of a flow has the first rule that opened its address, perhaps for another name. This returns the
+// group and the rule that allow `name`. It returns nullopt if the event's rule holds, if another generation
+// is active, or if the policy is too large to be kept. Safe from every thread.
+[[nodiscard]] std::optional<std::pair<std::string, std::string>>
+rule_for_name(const NodeMonitor &node, const NameLookup &dns, std::uint32_t generation,
+	      const model::Packet &packet, std::string_view name);
 
 } // namespace neuwerk::daemon

@@ -273,8 +273,11 @@ Result<std::string> NodeReports::flows(const api::FlowFilter &filter)
 										      found.hostname.source)},
 					   {"group_name", found.group},
 					   {"rule_name", found.rule},
-					   {"workload", deps_.workload_of(parse_address(flow.inside_address())
-										  .value_or(Address()))}}),
+					   {"workload",
+					    deps_.workload_of(
+						    parse_address(flow.inside_address()).value_or(Address()),
+						    deps_.clock.now() -
+							    std::chrono::milliseconds(flow.age_ms()))}}),
 				   1);
 			return ++count != question.limit();
 		});

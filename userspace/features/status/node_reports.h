@@ -23,9 +23,8 @@ public:
 		std::function<std::int64_t()> lease_expiry_s = [] {
 			return 0;
 		}; // Unix time; 0: no DHCP lease
-		std::function<std::string(const Address &)> workload_of = [](const Address &) {
-			return std::string();
-		};
+		std::function<std::string(const Address &, Instant)> workload_of =
+			[](const Address &, Instant) { return std::string(); };
 	};
 	explicit NodeReports(Dependencies deps) : deps_(std::move(deps)) {}
 

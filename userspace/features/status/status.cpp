@@ -65,7 +65,7 @@ Status::Status(Context &context, PolicyComponent &policy, ClusterNode &cluster, 
 	      {monitor_, observer_, context.clock,
 	       [this] { return support_archive(context_, cluster_, observer_->finding_count().value_or(0)); },
 	       &dns, [&context] { return data_port_lease_expiry_s(context.config); },
-	       [&sets](const Address &client) { return sets.selectors().workload_of(client); }}),
+	       std::bind_front(&sets::SelectorSets::workload_of, &sets.selectors())}),
       traffic_(context, monitor_, dns),
       decoder_(context.events, [&policy](auto &event) { name_event(event, policy.generations()); })
 {
@@ -225,7 +225,7 @@ void Status::subscribe()
 void Status::stream(const dataplane::TrafficEvent &event)
 {
 	v1::Event message = to_message(event);
-	message.set_hostname(dns_.name_for(event.packet.source, event.packet.destination).text);
+	message.set_hostname(dns_.name_for(event).text);
 	events_.publish(message);
 }
 

@@ -125,7 +125,7 @@ void TrafficRecorder::on_denied_packets(const dataplane::TrafficEvent &last, std
 	if (last.kind != NW_EVENT_denied && last.kind != NW_EVENT_flow_denied)
 		return;
 	rules_.count(last.group_name, last.rule_name, count, now_s());
-	const telemetry::Hostname name = dns_.name_for(last.packet.source, last.packet.destination);
+	const telemetry::Hostname name = dns_.name_for(last);
 	denied_destinations.add(name.is_own() ? name.text : format_address(last.packet.destination), count,
 				now_s());
 	denied_clients.add(format_address(last.packet.source), count, now_s());

@@ -54,24 +54,37 @@ bool refuses_attempt(const NameRule *rule, const Attempt &attempt)
 	       !rule->denies && !rule->admits_nameless;
 }
 
-// Returns the grant sets that contain an address which the client has received for the name, and those of
-// the rules that only report it.
-policy::IsGranted grants_for(const NameRules &rules, NameVerdict verdict, const Attempt &attempt)
+// Adds the grant sets that contain an address which the client has received for the name.
+void add_grants(const NameRules &rules, NameVerdict verdict, const Attempt &attempt,
+		std::vector<std::uint32_t> &granted)
 {
-	const NameRules::Tables &tables = rules.tables();
 	verdict.other_groups.push_back(verdict.group);
-	std::vector<std::uint32_t> granted;
 	for (const model::GroupNumber group : verdict.other_groups) {
 		const Membership membership =
 			rules.membership(group, attempt.name, attempt.alias_targets).value_or(Membership());
 		for (const std::uint16_t set : membership.sets)
-			if (membership.has(set, attempt.packet.destination) &&
+			if (!attempt.is_unresolved && membership.has(set, attempt.packet.destination) &&
 			    (set == NW_GRANT_SET_LOOSE ||
-			     !refuses_attempt(tables.rule_of(group << 16 | set), attempt)))
+			     !refuses_attempt(rules.tables().rule_of(group << 16 | set), attempt)))
 				granted.push_back(group << 16 | set);
 		std::ranges::copy(membership.denials, std::back_inserter(granted));
 	}
-	if (tables.has_audit_rules && !attempt.hides_name)
+}
+
+// Returns the grant sets of the attempt's names, and those of the rules that only report its name.
+policy::IsGranted grants_for(const NameRules &rules, const std::optional<NameVerdict> &query,
+			     const Attempt &attempt)
+{
+	if (!query && attempt.other_names.empty())
+		return {};
+	const NameRules::Tables &tables = rules.tables();
+	std::vector<std::uint32_t> granted;
+	if (query)
+		add_grants(rules, *query, attempt, granted);
+	for (const std::string &name : attempt.other_names)
+		add_grants(rules, rules.evaluate(attempt.packet.source, name), {attempt.packet, name},
+			   granted);
+	if (query && tables.has_audit_rules && !attempt.hides_name)
 		for (const std::uint32_t value : tables.sets.find_hosts(tables.hosts, attempt.name))
 			if (const NameRule *rule = tables.rule_of(value); rule && rule->only_reports)
 				granted.push_back(value);
@@ -143,7 +156,7 @@ Prediction predict(const policy::CompiledPolicy &policy, const NameRules &rules,
 	std::optional<NameVerdict> query;
 	if (!attempt.name.empty())
 		query = rules.evaluate(attempt.packet.source, attempt.name);
-	const policy::IsGranted is_granted = query ? grants_for(rules, *query, attempt) : policy::IsGranted();
+	const policy::IsGranted is_granted = grants_for(rules, query, attempt);
 	Prediction prediction{policy::walk(policy, attempt.packet, is_granted)};
 	const bool is_name_unknown = attempt.name.empty() && attempt.may_have_name;
 	if ((prediction.decision.flags & NW_DECISION_HAS_TLS) && !is_name_unknown)

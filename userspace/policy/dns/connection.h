@@ -23,6 +23,9 @@ struct Attempt {
 	bool may_have_name = false;
 	Visibility visibility = Visibility::everything;
 	bool hides_name = false; // The client resolves the name, but its ClientHello has none.
+	// The connection shows no name, so these names of its address decide too.
+	std::span<const std::string> other_names = {};
+	bool is_unresolved = false; // The connection shows `name`, but no answer for it had this address.
 };
 
 struct Prediction {

@@ -1,6 +1,8 @@
 // Defines the events of XDP, the poller and the proxy. Each TrafficEvent has its group and rule names.
 #pragma once
 
+#include "base/clock.h"
+#include "base/unix_time.h"
 #include "dataplane/events/traffic_event.h"
 
 #include <functional>
@@ -11,6 +13,24 @@ class ProxyRequest;
 } // namespace neuwerk::v1
 
 namespace neuwerk::telemetry {
+
+// Returns when the connection of an event began. An event without a time is taken to happen now.
+[[nodiscard]] inline Instant start_of(const dataplane::TrafficEvent &event)
+{
+	using std::chrono::milliseconds;
+	const Instant time =
+		event.time_ns != 0 ? Instant(std::chrono::nanoseconds(event.time_ns))
+				   : SystemClock().now() -
+					     milliseconds(event.time_ms != 0 ? unix_ms() - event.time_ms : 0);
+	// A duration can be rounded up, which would put a connection before its own lookup.
+	return time - milliseconds(std::max<std::uint64_t>(event.duration_ms, 1) - 1);
+}
+
+// Describes a listed flow as if it ended now, for the functions that name its server and its client.
+[[nodiscard]] inline dataplane::TrafficEvent listed_flow(const model::Packet &first, std::uint64_t age_ms)
+{
+	return {.kind = NW_EVENT_flow_ended, .packet = first, .duration_ms = age_ms};
+}
 
 // A flow started or ended, a connection was denied, or a source was throttled. Denied packets are only
 // sampled here. If `count` exceeds 1, the event represents that many flows of one rule and has the addresses

@@ -8,6 +8,7 @@
 #pragma once
 
 #include "base/broadcast.h"
+#include "base/clock.h"
 #include "base/result.h"
 #include "dataplane/events/traffic_event.h"
 #include "neuwerk/v1/dataplane.pb.h"
@@ -81,9 +82,9 @@ struct Options {
 	// Which revision and policy id a generation belongs to, and since when it is enforced.
 	std::function<std::tuple<std::uint64_t, std::string, std::string>(std::uint32_t generation)>
 		policy_of;
-	std::function<telemetry::Hostname(const Address &client, const Address &address)> name_for = {};
-	std::function<std::string(const Address &)> workload_of = {};    // empty: none
-	std::function<std::string(const model::Packet &)> hint_for = {}; // the detail of an l4_deny
+	std::function<telemetry::Hostname(const dataplane::TrafficEvent &)> name_for = {};
+	std::function<std::string(const Address &, Instant)> workload_of = {}; // empty: none
+	std::function<std::string(const model::Packet &)> hint_for = {};       // the detail of an l4_deny
 };
 
 // One record of the wiretap (spec §7).
@@ -97,6 +98,7 @@ struct FlowReport {
 class Observer {
 public:
 	static constexpr std::size_t pending_limit_count = 16'384; // findings between two flushes
+	static constexpr std::size_t sample_limit_count = 1'024;   // named samples between two flushes
 	static constexpr std::size_t group_limit_count = 4'096;    // hits between two flushes
 	static constexpr std::size_t tapped_limit_count = 65'536;  // flows whose updates are followed
 	static constexpr std::size_t feed_limit_count = 1'024;     // reports that wait for one subscriber

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "path/inspect.h"
+#include "telemetry/events/traffic_events.h"
 #include "telemetry/findings/audit_store.h"
 #include "telemetry/findings/client_lookups.h"
 #include "telemetry/findings/finding.h"
@@ -26,6 +27,17 @@ constexpr std::int64_t hour_ms = 3'600'000;
 
 using Pending = std::unordered_map<std::string, Finding>; // by dedup key
 using Hits = std::map<std::pair<std::string, std::int64_t>, std::uint64_t>;
+
+// XDP counts packets by these: destination, protocol, port, kind, generation, group and rule.
+using Counter = std::tuple<Address, std::uint8_t, std::uint16_t, std::uint8_t, std::uint32_t, std::uint32_t,
+			   std::uint32_t>;
+
+Counter counter_of(const dataplane::TrafficEvent &event)
+{
+	const model::Packet &packet = event.packet;
+	return {packet.destination, packet.protocol, packet.destination_port, event.kind, event.generation,
+		event.group,        event.rule};
+}
 
 bool is_denial(std::uint8_t kind)
 {
@@ -61,7 +73,8 @@ struct Observer::State {
 	std::mutex pending_mutex;
 	Pending pending;
 	Hits hits;
-	std::mutex store_mutex; // taken before pending_mutex where both are
+	std::multimap<Counter, Finding> samples; // with a name, whose packets are not counted yet
+	std::mutex store_mutex;                  // taken before pending_mutex where both are
 	std::optional<AuditStore> store;
 	std::mutex missing_mutex; // The readiness check takes only this one, so it never waits for the disk.
 	std::string missing;      // why there is none; written under both mutexes
@@ -74,7 +87,10 @@ struct Observer::State {
 					 std::int64_t now_s) const;
 	void add(const Finding &finding);
 	[[nodiscard]] Finding finding_of(const NameDenial &denial) const;
-	void add_packets(const dataplane::TrafficEvent &event, std::uint64_t count, std::int64_t now_s);
+	[[nodiscard]] std::vector<std::string> audited_names(const dataplane::TrafficEvent &event);
+	Finding add_packets(const dataplane::TrafficEvent &event, std::uint64_t count, std::int64_t now_s);
+	void add_sample(const dataplane::TrafficEvent &event, std::int64_t now_s);
+	void add_count(const dataplane::TrafficEvent &last, std::uint64_t count, std::int64_t now_s);
 	void hit(const std::string &group, std::uint64_t count, std::int64_t now_ms);
 
 	// With store_mutex held.
@@ -132,9 +148,9 @@ Result<> Observer::State::ensure_store()
 }
 
 // The address of a pod may soon belong to another one, so the name is recorded now.
-static std::vector<std::string> workloads_of(const Options &options, const Address &client)
+static std::vector<std::string> workloads_of(const Options &options, const Address &client, Instant time)
 {
-	std::string workload = options.workload_of ? options.workload_of(client) : "";
+	std::string workload = options.workload_of ? options.workload_of(client, time) : "";
 	return workload.empty() ? std::vector<std::string>() : std::vector{std::move(workload)};
 }
 
@@ -160,7 +176,7 @@ Finding Observer::State::finding_of(const dataplane::TrafficEvent &event, std::u
 	finding.node_ids = {options.node_id};
 	finding.rule = event.rule_name;
 	finding.sample_src_ips = {format_address(event.packet.source)};
-	finding.sample_workloads = workloads_of(options, event.packet.source);
+	finding.sample_workloads = workloads_of(options, event.packet.source, telemetry::start_of(event));
 	finding.audited = event.is_audited();
 	if (event.kind == NW_EVENT_tls_denied) {
 		finding.reason = event.reason;
@@ -181,9 +197,9 @@ Finding Observer::State::finding_of(const dataplane::TrafficEvent &event, std::u
 	// A denied or unreadable server name must not appear under the allowed name of its address.
 	if (finding.type == "tls_deny" && (!finding.sni || !finding.audited))
 		return finding;
-	const telemetry::Hostname name =
-		options.name_for ? options.name_for(event.packet.source, event.packet.destination)
-				 : telemetry::Hostname();
+	telemetry::Hostname name{event.server_name, telemetry::NameSource::observed};
+	if (!finding.sni || finding.type == "tls_deny")
+		name = options.name_for ? options.name_for(event) : telemetry::Hostname();
 	if (!name.text.empty())
 		finding.fqdn = name.text;
 	if (name.is_own())
@@ -204,24 +220,31 @@ void Observer::State::add(const Finding &finding)
 		lost += finding.count;
 }
 
-// An audited connection gets a finding for each name for which its client may have opened it.
-void Observer::State::add_packets(const dataplane::TrafficEvent &event, std::uint64_t count,
-				  std::int64_t now_s)
+// Returns the names for which the client may have opened an audited connection.
+std::vector<std::string> Observer::State::audited_names(const dataplane::TrafficEvent &event)
 {
-	Finding finding = finding_of(event, count, now_s);
-	if (event.kind != NW_EVENT_audited)
-		return add(finding);
-	const ClientLookups::Connection connection{event.packet.source, event.packet.destination,
-						   *finding.proto << 16 | event.packet.destination_port};
+	const model::Packet &packet = event.packet;
+	const ClientLookups::Connection connection{packet.source, packet.destination,
+						   std::uint32_t{packet.protocol} << 16 |
+							   packet.destination_port};
 	lookups.watch(connection.client);
 	// A sample has the time of its packet. A count follows up to a second later, and takes the sample's
 	// name.
-	std::vector<std::string> names;
 	if (event.time_ns != 0)
-		names = lookups.names_for(connection, Instant(std::chrono::nanoseconds(event.time_ns)));
-	else if (std::string name = lookups.likely_name_for(connection, std::chrono::steady_clock::now());
-		 !name.empty())
-		names.push_back(std::move(name));
+		return lookups.names_for(connection, telemetry::start_of(event));
+	std::string name = lookups.likely_name_for(connection, std::chrono::steady_clock::now());
+	return name.empty() ? std::vector<std::string>() : std::vector{std::move(name)};
+}
+
+// Adds a finding for each possible name, and returns the most likely one.
+Finding Observer::State::add_packets(const dataplane::TrafficEvent &event, std::uint64_t count,
+				     std::int64_t now_s)
+{
+	Finding finding = finding_of(event, count, now_s);
+	std::vector<std::string> names =
+		event.kind == NW_EVENT_audited ? audited_names(event) : std::vector<std::string>();
+	if (finding.sni)
+		names.clear();
 	if (names.empty())
 		add(finding);
 	for (std::string &name : names) {
@@ -229,6 +252,30 @@ void Observer::State::add_packets(const dataplane::TrafficEvent &event, std::uin
 		finding.fqdn_resolved_by = finding.sample_src_ips;
 		add(finding);
 	}
+	return finding;
+}
+
+void Observer::State::add_sample(const dataplane::TrafficEvent &event, std::int64_t now_s)
+{
+	Finding finding = add_packets(event, 0, now_s);
+	finding.count = 1;
+	const std::scoped_lock lock(pending_mutex);
+	if (!finding.fqdn_resolved_by.empty() && samples.size() < sample_limit_count)
+		samples.emplace(counter_of(event), std::move(finding));
+}
+
+// One count covers all names of an address, so the samples since the last flush divide it.
+void Observer::State::add_count(const dataplane::TrafficEvent &last, std::uint64_t count, std::int64_t now_s)
+{
+	std::vector<Finding> sampled;
+	std::unique_lock lock(pending_mutex);
+	for (auto [each, end] = samples.equal_range(counter_of(last)); each != end && sampled.size() < count;)
+		sampled.push_back(std::move(samples.extract(each++).mapped()));
+	lock.unlock();
+	for (const Finding &finding : sampled)
+		add(finding);
+	if (sampled.empty() || sampled.size() < count)
+		add_packets(last, count - sampled.size(), now_s);
 }
 
 void Observer::State::hit(const std::string &group, std::uint64_t count, std::int64_t now_ms)
@@ -271,7 +318,7 @@ void Observer::on_event(const dataplane::TrafficEvent &event, std::uint64_t coun
 		state_->add(state_->finding_of(event, 1, now_ms / 1000));
 	} else if (is_denial(event.kind)) {
 		// Only adds a source to a finding that on_denied counts, within the same second or so.
-		state_->add_packets(event, 0, now_ms / 1000);
+		state_->add_sample(event, now_ms / 1000);
 	}
 }
 
@@ -284,7 +331,7 @@ void Observer::on_denied(const dataplane::TrafficEvent &last, std::uint64_t pack
 {
 	const std::int64_t now_ms = state_->options.now_ms();
 	if (state_->records_findings)
-		state_->add_packets(last, packet_count, now_ms / 1000);
+		state_->add_count(last, packet_count, now_ms / 1000);
 	if (last.verdict == NW_VERDICT_dropped_blocked) // No source group has decided on it.
 		return;
 	if (last.kind == NW_EVENT_denied ||
@@ -303,7 +350,7 @@ Finding Observer::State::finding_of(const NameDenial &denial) const
 			.rule = std::string(denial.rule),
 			.sample_src_ips = {format_address(denial.client)},
 			.audited = denial.is_audited,
-			.sample_workloads = workloads_of(options, denial.client)};
+			.sample_workloads = workloads_of(options, denial.client, Instant::max())};
 	finding.first_seen_s = finding.last_seen_s = options.now_ms() / 1000;
 	if (options.policy_of)
 		std::tie(finding.revision, finding.policy_id, finding.enforced_since) =
@@ -369,6 +416,7 @@ Result<> Observer::flush()
 		const std::scoped_lock lock(state_->pending_mutex);
 		pending.swap(state_->pending);
 		hits.swap(state_->hits);
+		state_->samples.clear();
 	}
 	if (pending.empty() && hits.empty())
 		return {};

@@ -44,6 +44,7 @@ struct Place {
 	std::string path;
 	std::int64_t now_ms = 1'700'000'000'000;
 	std::uint64_t limit_bytes = 100 << 20;
+	decltype(observe::Options::name_for) name_for;
 
 	[[nodiscard]] std::unique_ptr<Observer> open()
 	{
@@ -56,7 +57,8 @@ struct Place {
 						[](std::uint32_t generation) {
 							return std::tuple(std::uint64_t{generation} + 100,
 									  policy, since(generation));
-						}});
+						},
+					.name_for = name_for});
 		REQUIRE(opened->missing() == "");
 		return opened;
 	}
@@ -532,4 +534,21 @@ TEST_CASE("what arrives while others flush, ask and listen is counted once")
 	CHECK(packets == 5'000);
 	CHECK(reports <= 5'000);
 	CHECK(observer->telemetry()->front().current_24h == 10'000);
+}
+
+TEST_CASE_FIXTURE(Place, "the names of a shared address divide its count")
+{
+	name_for = [](const dataplane::TrafficEvent &event) {
+		return telemetry::Hostname{event.time_ns % 2 ? "a.test" : "b.test",
+					   telemetry::NameSource::client_lookup};
+	};
+	const auto observer = open();
+	dataplane::TrafficEvent sample = denial("198.51.100.7");
+	for (sample.time_ns = 1; sample.time_ns <= 20; sample.time_ns++)
+		observer->on_event(sample);
+	observer->on_denied(denial("198.51.100.7"), 23);
+	const std::vector<Finding> found = all(*observer);
+	REQUIRE(found.size() == 2);
+	for (const Finding &finding : found)
+		CHECK(finding.count == (finding.fqdn == "a.test" ? 10 : 13));
 }

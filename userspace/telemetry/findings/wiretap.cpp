@@ -3,6 +3,7 @@
 
 #include "base/address.h"
 #include "base/text.h"
+#include "telemetry/events/traffic_events.h"
 
 #include <boost/json.hpp>
 
@@ -10,73 +11,51 @@ namespace neuwerk::observe {
 
 namespace {
 
-struct Facts {
-	Address source, destination;
-	std::uint8_t protocol;
-	std::uint32_t source_port, destination_port;
-	std::uint64_t packets_out, packets_in;
-	std::int64_t last_seen_s;
-	std::string reason; // empty: the flow goes on
-};
-
-std::string flow_id(const Facts &facts, std::uint8_t protocol)
+std::string flow_id(const model::Packet &packet)
 {
-	return text(format_address(facts.source), ':', facts.source_port, '-',
-		    format_address(facts.destination), ':', facts.destination_port, '-', protocol);
+	return text(format_address(packet.source), ':', packet.source_port, '-',
+		    format_address(packet.destination), ':', packet.destination_port, '-', packet.protocol);
 }
 
-Facts facts_of(const dataplane::TrafficEvent &event, std::int64_t now_ms)
+dataplane::TrafficEvent event_of(const v1::Flow &flow)
 {
-	return {.source = event.packet.source,
-		.destination = event.packet.destination,
-		.protocol = event.packet.protocol,
-		.source_port = event.packet.source_port,
-		.destination_port = event.packet.destination_port,
-		.packets_out = event.packets_out,
-		.packets_in = event.packets_in,
-		.last_seen_s = now_ms / 1000,
-		.reason = event.reason};
+	dataplane::TrafficEvent event = telemetry::listed_flow(
+		{.source = parse_address(flow.inside_address()).value_or(Address()),
+		 .destination = parse_address(flow.remote_address()).value_or(Address()),
+		 .protocol = parse_protocol(flow.protocol()).value_or(0),
+		 .source_port = static_cast<std::uint16_t>(flow.inside_port()),
+		 .destination_port = static_cast<std::uint16_t>(
+			 flow.protocol().starts_with("icmp") ? 0 : flow.remote_port())},
+		flow.age_ms());
+	event.packets_out = flow.packets_out();
+	event.packets_in = flow.packets_in();
+	event.server_name = flow.server_name();
+	return event;
 }
 
-Facts facts_of(const v1::Flow &flow, std::int64_t now_ms)
+// An empty reason means that the flow goes on.
+FlowReport report_of(const dataplane::TrafficEvent &flow, std::int64_t last_seen_s,
+		     const std::string &node_id, const Wiretap::NameOf &name_of)
 {
-	return {.source = parse_address(flow.inside_address()).value_or(Address()),
-		.destination = parse_address(flow.remote_address()).value_or(Address()),
-		.protocol = parse_protocol(flow.protocol()).value_or(0),
-		.source_port = flow.inside_port(),
-		.destination_port = flow.protocol().starts_with("icmp") ? 0 : flow.remote_port(),
-		.packets_out = flow.packets_out(),
-		.packets_in = flow.packets_in(),
-		.last_seen_s = now_ms / 1000 - flow.idle_seconds(),
-		.reason = ""};
-}
-
-FlowReport report_of(const Facts &facts, const std::string &node_id, const Wiretap::NameOf &name_of)
-{
-	const Address destination = facts.destination;
-	const std::string name = name_of ? name_of(facts.source, destination).text : "";
-	const std::uint8_t protocol = facts.protocol;
+	const model::Packet &packet = flow.packet;
+	const std::string name = flow.server_name.empty() && name_of ? name_of(flow).text : flow.server_name;
 	boost::json::object payload{
-		{"flow_id", flow_id(facts, protocol)},
-		{"src_ip", format_address(facts.source)},
-		{"dst_ip", format_address(facts.destination)},
-		{"src_port", facts.source_port},
-		{"dst_port", facts.destination_port},
-		{"proto", protocol},
-		{"packets_in", facts.packets_in},
-		{"packets_out", facts.packets_out},
-		{"last_seen", facts.last_seen_s},
+		{"flow_id", flow_id(packet)},
+		{"src_ip", format_address(packet.source)},
+		{"dst_ip", format_address(packet.destination)},
+		{"src_port", packet.source_port},
+		{"dst_port", packet.destination_port},
+		{"proto", packet.protocol},
+		{"packets_in", flow.packets_in},
+		{"packets_out", flow.packets_out},
+		{"last_seen", last_seen_s},
 		{"hostname", name.empty() ? boost::json::value() : boost::json::value(name)},
 		{"node_id", node_id}};
-	if (!facts.reason.empty())
-		payload["reason"] = facts.reason;
-	return {.ended = !facts.reason.empty(),
+	if (!flow.reason.empty())
+		payload["reason"] = flow.reason;
+	return {.ended = !flow.reason.empty(),
 		.json = boost::json::serialize(payload),
-		.packet = {.source = facts.source,
-			   .destination = destination,
-			   .protocol = protocol,
-			   .source_port = static_cast<std::uint16_t>(facts.source_port),
-			   .destination_port = static_cast<std::uint16_t>(facts.destination_port)},
+		.packet = packet,
 		.hostname = name};
 }
 
@@ -99,33 +78,33 @@ void Wiretap::flow_started(const dataplane::TrafficEvent &event, std::int64_t no
 {
 	if (!is_tapped())
 		return;
-	Facts facts = facts_of(event, now_ms);
+	dataplane::TrafficEvent facts = event;
 	facts.packets_out = 1; // the one that began it
 	const std::scoped_lock lock(mutex_);
-	const std::string id = flow_id(facts, facts.protocol);
+	const std::string id = flow_id(facts.packet);
 	if (known_.size() < Observer::tapped_limit_count)
 		known_.insert_or_assign(id, Known{.packets = 1, .reported_ms = now_ms});
-	feeds_.publish(report_of(facts, node_id_, name_of_));
+	feeds_.publish(report_of(facts, now_ms / 1000, node_id_, name_of_));
 }
 
 void Wiretap::flow_ended(const dataplane::TrafficEvent &event, std::int64_t now_ms)
 {
 	if (!is_tapped())
 		return;
-	Facts facts = facts_of(event, now_ms);
+	dataplane::TrafficEvent facts = event;
 	if (facts.reason.empty())
 		facts.reason = "none";
 	const std::scoped_lock lock(mutex_);
-	known_.erase(flow_id(facts, facts.protocol));
-	feeds_.publish(report_of(facts, node_id_, name_of_));
+	known_.erase(flow_id(facts.packet));
+	feeds_.publish(report_of(facts, now_ms / 1000, node_id_, name_of_));
 }
 
 void Wiretap::flow_stands(const v1::Flow &flow, std::int64_t now_ms)
 {
-	const Facts facts = facts_of(flow, now_ms);
+	const dataplane::TrafficEvent facts = event_of(flow);
 	const std::uint64_t packets = facts.packets_out + facts.packets_in;
 	const std::scoped_lock lock(mutex_);
-	const std::string id = flow_id(facts, facts.protocol);
+	const std::string id = flow_id(facts.packet);
 	const auto known = known_.find(id);
 	if (known == known_.end()) {
 		if (known_.size() == Observer::tapped_limit_count)
@@ -137,7 +116,7 @@ void Wiretap::flow_stands(const v1::Flow &flow, std::int64_t now_ms)
 	} else {
 		known->second = {.packets = packets, .reported_ms = now_ms};
 	}
-	feeds_.publish(report_of(facts, node_id_, name_of_));
+	feeds_.publish(report_of(facts, now_ms / 1000 - flow.idle_seconds(), node_id_, name_of_));
 }
 
 } // namespace neuwerk::observe

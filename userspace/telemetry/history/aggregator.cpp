@@ -24,7 +24,8 @@ std::int64_t Aggregator::id_of(const Record &record) const
 		     record.hostname,
 		     record.group,
 		     record.rule,
-		     record.detail})
+		     record.detail,
+		     record.workload})
 		mix(std::hash<std::string_view>()(part));
 	return static_cast<std::int64_t>(hash >> 12);
 }

@@ -12,7 +12,7 @@ namespace neuwerk::history {
 
 namespace {
 
-constexpr std::size_t row_bytes = 160; // at most, without its two texts
+constexpr std::size_t row_bytes = 162; // at most, without its two texts
 
 struct Cursor {
 	Address client;
@@ -60,7 +60,8 @@ public:
 
 	void add(const Record &record)
 	{
-		const std::array<std::uint8_t, 7> fields{static_cast<std::uint8_t>(record.kind),
+		const std::array<std::uint8_t, 8> fields{static_cast<std::uint8_t>(record.hostname_source),
+							 static_cast<std::uint8_t>(record.kind),
 							 static_cast<std::uint8_t>(record.verdict),
 							 record.is_inbound,
 							 record.is_aggregate,
@@ -105,7 +106,8 @@ boost::json::array row_of(const Digest::Sum &sum)
 		request_of(record),
 		record.position.time_ms,
 		record.amounts.count,
-		sum.record_count};
+		sum.record_count,
+		static_cast<int>(record.hostname_source)};
 }
 
 Digest::Sum sum_of(const boost::json::array &row)
@@ -125,7 +127,11 @@ Digest::Sum sum_of(const boost::json::array &row)
 	record.detail = next().as_string();
 	record.position.time_ms = next().to_number<std::int64_t>();
 	record.amounts.count = next().to_number<std::int64_t>();
-	return {std::move(record), next().to_number<std::int64_t>()};
+	const auto record_count = next().to_number<std::int64_t>();
+	if (column < row.size()) // An earlier release sends no source.
+		record.hostname_source = std::min(static_cast<NameSource>(next().to_number<std::uint8_t>()),
+						  NameSource::other_lookup);
+	return {std::move(record), record_count};
 }
 
 } // namespace

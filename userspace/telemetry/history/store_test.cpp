@@ -249,6 +249,19 @@ TEST_CASE_FIXTURE(HistoryNode, "a client and its destination were last seen with
 	CHECK(summary.finish().at("destinations").at(0).at("last_ms") == start_ms + 40'000);
 }
 
+TEST_CASE_FIXTURE(HistoryNode, "two pods that had one address in the same minute have their own records")
+{
+	for (const char *pod : {"ci/first", "ci/second"})
+		aggregator.add({.position = {now_ms++}, .client = quiet, .workload = pod});
+	CHECK(records(quiet).size() == 2);
+	Summary own(now_ms - hour_ms, now_ms + hour_ms), all = own;
+	REQUIRE(store.read([&](Database &database) { return own.add(database, {}, clock); }));
+	all.add(own.finish());
+	const boost::json::value sum = all.finish();
+	CHECK(sum.at_pointer("/workloads/0/name") == "ci/second");
+	CHECK(sum.at_pointer("/workloads/1/last_ms") == now_ms - 2);
+}
+
 TEST_CASE_FIXTURE(HistoryNode, "no text of a client becomes a formula or another row")
 {
 	visit(quiet, " =1+\"2\",3;@x\n\xff");

@@ -43,9 +43,32 @@ void Summary::count(const Destination &destination, const Use &use)
 	sum.last_ms = std::max(sum.last_ms, use.last_ms);
 }
 
+void Summary::note_workload(const std::string &name, std::int64_t first_ms, std::int64_t last_ms)
+{
+	if (workloads_.size() == workload_limit_count && !workloads_.contains(name)) {
+		is_truncated_ = true;
+		return;
+	}
+	auto &times = workloads_.try_emplace(name, first_ms, last_ms).first->second;
+	times = {std::min(times.first, first_ms), std::max(times.second, last_ms)};
+}
+
+boost::json::array Summary::workloads() const
+{
+	boost::json::array items;
+	for (const auto &[name, times] : workloads_)
+		items.push_back({{"name", name}, {"first_ms", times.first}, {"last_ms", times.second}});
+	std::ranges::stable_sort(items, std::greater(),
+				 [](const auto &item) { return item.at("last_ms").as_int64(); });
+	return items;
+}
+
 // The rankings leave out an allowed query or request, because its connection is there.
 void Summary::count(const Record &record)
 {
+	if (!record.workload.empty())
+		note_workload(record.workload, record.position.time_ms,
+			      record.position.time_ms + record.span_ms);
 	const bool is_connection = record.kind == Kind::connection;
 	const Amounts amounts = is_connection ? record.amounts : Amounts{record.amounts.count};
 	Step &step = steps_[record.position.time_ms / 1000 / step_s_ * step_s_];
@@ -76,6 +99,11 @@ Result<> Summary::add(Database &database, const Filter &filter, const Clock &clo
 void Summary::add(const boost::json::value &other)
 {
 	is_truncated_ |= other.at("truncated").as_bool();
+	if (const boost::json::value *listed =
+		    other.as_object().if_contains("workloads")) // An earlier release has none.
+		for (const boost::json::value &item : listed->as_array())
+			note_workload(std::string(item.at("name").as_string()),
+				      item.at("first_ms").as_int64(), item.at("last_ms").as_int64());
 	for (const boost::json::value &item : other.at("timeline").as_array()) {
 		Step &step = steps_[item.at("time").as_int64()];
 		step.bytes += item.at("bytes").as_int64();
@@ -141,6 +169,7 @@ boost::json::object Summary::finish() const
 	}
 	boost::json::object body{
 		{"step_s", step_s_}, {"timeline", std::move(timeline)}, {"truncated", is_truncated_}};
+	body["workloads"] = workloads();
 	for (std::size_t list = 0; list < lists.size(); list++)
 		add_ranking(list, body);
 	return body;

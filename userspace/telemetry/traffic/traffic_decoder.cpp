@@ -101,6 +101,7 @@ void TrafficDecoder::on_batch(const v1::EventBatch &batch)
 		const std::int64_t time_ms = clock.unix_ms_of(raw.event);
 		const auto named = [&] {
 			TrafficEvent event = dataplane::event_of(raw, details);
+			event.time_ns = raw.event.time_ns;
 			event.time_ms = time_ms;
 			if (index < batch.flow_names_size())
 				event.server_name = batch.flow_names(index);
@@ -129,8 +130,11 @@ void TrafficDecoder::end_denial_round(std::uint64_t overflow_packets)
 		publish(Kind::aggregate, dataplane::event_of(denial), unix_ms(), packets);
 	if (merged.overflow_packets > 0)
 		publish(Kind::unattributed, {}, unix_ms(), merged.overflow_packets);
-	for (const nw_event &sample : merged.samples)
-		publish(Kind::sample, dataplane::event_of({sample}, {}), clock.unix_ms_of(sample));
+	for (const nw_event &sample : merged.samples) {
+		TrafficEvent event = dataplane::event_of({sample}, {});
+		event.time_ns = sample.time_ns;
+		publish(Kind::sample, std::move(event), clock.unix_ms_of(sample));
+	}
 }
 
 } // namespace neuwerk::telemetry

@@ -16,6 +16,7 @@ import { UserName } from "../../ui/user_name";
 import { isInNetwork } from "../activity/filter";
 import { Hostname } from "../activity/hostname";
 import { BlockButton } from "../blocks";
+import { titleOf, Workloads } from "./workloads";
 
 const TONES = { allowed: "good", audited: "warn", denied: "bad" } as const;
 type Verdict = keyof typeof TONES;
@@ -140,7 +141,7 @@ export function ClientPage({ address }: { address: string }) {
 	);
 	const note = client && (
 		<>
-			{[address, client.workload, client.reverse_dns].filter(Boolean).join(" · ")} ·{" "}
+			{[address, client.workload && `now ${client.workload}`, client.reverse_dns].filter(Boolean).join(" · ")} ·{" "}
 			{["", "default"].includes(client.group) ? (
 				"in no group"
 			) : (
@@ -149,7 +150,7 @@ export function ClientPage({ address }: { address: string }) {
 		</>
 	);
 	return (
-		<Page title={client?.name || address} note={note} actions={actions}>
+		<Page title={(client && titleOf(client, summary.data?.workloads)) || address} note={note} actions={actions}>
 			<BlockNotice address={address} />
 			<div class="row">
 				<PeriodPicker />
@@ -167,6 +168,7 @@ export function ClientPage({ address }: { address: string }) {
 							))}
 							<Stat label="Data" value={withUnit(total("bytes"), "B")} />
 						</div>
+						<Workloads address={address} rows={data.workloads} />
 						<Card
 							title="Timeline"
 							note={`Connections, DNS queries and requests in steps of ${duration(data.step_s)}`}

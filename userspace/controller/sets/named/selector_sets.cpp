@@ -74,11 +74,17 @@ bool SelectorSets::Matcher::matches(std::span<const Object> objects) const
 	});
 }
 
-void SelectorSets::put(const Lists &changes)
+void SelectorSets::put(const Lists &changes, Instant now)
 {
 	const std::scoped_lock lock(mutex_);
+	std::map<Address, std::string> owners;
 	for (const auto &[name, list] : changes)
-		put(name, list);
+		put(name, list, owners);
+	for (auto &[address, owner] : owners)
+		if (!owner.empty() && owner != current_workload(address))
+			former_by_age_.push_back(former_.insert({address, {std::move(owner), now}}));
+	for (; former_by_age_.size() > former_workload_limit_count; former_by_age_.pop_front())
+		former_.erase(former_by_age_.front());
 }
 
 Selectors SelectorSets::selectors_in_use(const model::Policy &policy) const
@@ -91,7 +97,7 @@ Selectors SelectorSets::selectors_in_use(const model::Policy &policy) const
 	return selectors;
 }
 
-void SelectorSets::put(const std::string &list_name, SharedList list)
+void SelectorSets::put(const std::string &list_name, SharedList list, std::map<Address, std::string> &owners)
 {
 	static const SharedList empty = std::make_shared<const List>();
 	const SharedList before = lists_.contains(list_name) ? lists_.at(list_name) : empty,
@@ -108,6 +114,7 @@ void SelectorSets::put(const std::string &list_name, SharedList list)
 			const auto address = parse_address(line.address);
 			if (!address)
 				continue;
+			owners.try_emplace(*address, current_workload(*address));
 			Object object{list_name, std::string(line.name), std::string(line.labels),
 				      line.is_terminating};
 			if (std::erase(objects_[*address], object) == 0)
@@ -261,9 +268,17 @@ void SelectorSets::erase_unused(const policy::Resolved *active)
 		std::erase_if(combinations_, [&](const auto &each) { return each.second.name == name; });
 }
 
-std::string SelectorSets::workload_of(const Address &address) const
+std::string SelectorSets::workload_of(const Address &address, Instant time) const
 {
 	const std::scoped_lock lock(mutex_);
+	for (auto [each, end] = former_.equal_range(address); each != end; ++each)
+		if (time < each->second.until)
+			return each->second.name;
+	return current_workload(address);
+}
+
+std::string SelectorSets::current_workload(const Address &address) const
+{
 	const auto found = objects_.find(address);
 	if (found == objects_.end())
 		return {};

@@ -2,10 +2,12 @@
 // of them.
 #pragma once
 
+#include "base/clock.h"
 #include "controller/sets/named/set_writer.h"
 #include "policy/sets/sets.h"
 #include "policy/sets/lists/scope_lines.h"
 
+#include <deque>
 #include <mutex>
 
 namespace neuwerk::sets {
@@ -23,10 +25,12 @@ using Selectors = std::vector<model::KubernetesSource>; // ascending
 // Safe from every thread.
 class SelectorSets {
 public:
+	static constexpr std::size_t former_workload_limit_count = 16'384;
+
 	explicit SelectorSets(SetWriter writer) : writer_(std::move(writer)) {}
 
 	// Takes the new content of some scopes; null: it has none. The address sets follow in sync().
-	void put(const Lists &changes);
+	void put(const Lists &changes, Instant now = SystemClock().now());
 	// Creates the sets that the selectors of the policy need with the current objects.
 	[[nodiscard]] Result<std::vector<policy::Members>> bind(const model::Policy &policy);
 	// Writes the changes since the last call. It leaves out the addresses for which `active` has no
@@ -35,8 +39,9 @@ public:
 	void recheck_all(); // in the next sync(), for a new policy
 	void erase_unused(const policy::Resolved *active);
 
-	// Returns "namespace/pod" or "node/name", or the empty string. A stale member has no name.
-	[[nodiscard]] std::string workload_of(const Address &address) const;
+	// Returns "namespace/pod" or "node/name", or the empty string. A stale member has no name. The news
+	// of a pod can follow its first connection, so a time without an owner belongs to the next one.
+	[[nodiscard]] std::string workload_of(const Address &address, Instant time = Instant::max()) const;
 	[[nodiscard]] Selectors matching(const Selectors &selectors, const Address &address) const;
 	[[nodiscard]] std::size_t member_count(const model::KubernetesSource &selector) const;
 
@@ -66,7 +71,15 @@ private:
 		std::vector<Matcher> matchers;
 		std::set<Address> members;
 	};
-	void put(const std::string &list_name, SharedList list);
+	struct FormerWorkload {
+		std::string name;
+		Instant until;
+	};
+	using FormerWorkloads = std::multimap<Address, FormerWorkload>; // of one address, the oldest first
+
+	// `owners` gets the workload that each changed address had before.
+	void put(const std::string &list_name, SharedList list, std::map<Address, std::string> &owners);
+	[[nodiscard]] std::string current_workload(const Address &address) const;
 	[[nodiscard]] Selectors selectors_in_use(const model::Policy &policy) const;
 	[[nodiscard]] Selectors matching(const Selectors &selectors, std::span<const Matcher> matchers,
 					 const Address &address) const;
@@ -80,6 +93,8 @@ private:
 	std::map<Address, std::vector<Object>>
 		objects_; // A terminating pod and a new one can share an address.
 	std::set<Address> changed_;
+	FormerWorkloads former_;
+	std::deque<FormerWorkloads::iterator> former_by_age_;
 	std::map<Selectors, Combination> combinations_;
 };
 

@@ -128,4 +128,16 @@ TEST_CASE_FIXTURE(Pods, "a stale pod does not take the address of a terminating 
 	CHECK(selectors.workload_of(parse_address(web).value()) == "shop/w");
 }
 
+TEST_CASE_FIXTURE(Pods, "an address has the name of the pod that had it at that time")
+{
+	const auto at = [](int time_s) { return Instant(std::chrono::seconds(time_s)); };
+	selectors.put({{"shop/east", list_of({"10.0.0.9\tfirst\t,"})}}, at(10));
+	selectors.put({{"shop/east", list_of({"10.0.0.9\tsecond\t,"})}}, at(20));
+	selectors.put({{"shop/east", nullptr}}, at(30));
+	const Address address = parse_address("10.0.0.9").value();
+	CHECK(selectors.workload_of(address, at(19)) == "shop/first");
+	CHECK(selectors.workload_of(address, at(20)) == "shop/second");
+	CHECK(selectors.workload_of(address).empty());
+}
+
 } // namespace neuwerk::sets

@@ -53,15 +53,20 @@ TrafficLog::TrafficLog(Router &router, NameFor name_for)
 {
 }
 
+telemetry::Hostname TrafficLog::name_of(const dataplane::TrafficEvent &event) const
+{
+	return event.server_name.empty()
+		       ? name_for_(event)
+		       : telemetry::Hostname{event.server_name, telemetry::NameSource::observed};
+}
+
 void TrafficLog::on_denial(const telemetry::DenialRecord &denial)
 {
 	using Kind = telemetry::DenialRecord::Kind;
 	const Kind kind = denial.kind;
 	v1::Event event = to_message(denial.event);
-	const model::Packet &packet = denial.event.packet;
-	const telemetry::Hostname name = kind == Kind::connection
-						 ? telemetry::Hostname()
-						 : name_for_(packet.source, packet.destination);
+	const telemetry::Hostname name =
+		kind == Kind::connection ? telemetry::Hostname() : name_of(denial.event);
 	const std::string last_source =
 		kind == Kind::aggregate ? std::exchange(*event.mutable_source_address(), {}) : "";
 	// A source that exceeds a rate has no destination.
@@ -76,6 +81,9 @@ void TrafficLog::on_denial(const telemetry::DenialRecord &denial)
 		line.add("verdict", event.verdict());
 		add_connection(line, event, name);
 	}
+	if (kind != Kind::unattributed && kind != Kind::aggregate)
+		line.add("workload",
+			 workload_of(denial.event.packet.source, telemetry::start_of(denial.event)));
 	if (kind != Kind::throttled && event.protocol().starts_with("icmp")) {
 		line.add("icmp_type", event.icmp_type());
 		line.add("icmp_code", event.icmp_code());
@@ -95,15 +103,16 @@ void TrafficLog::on_denial(const telemetry::DenialRecord &denial)
 
 void TrafficLog::log_flow_end(dataplane::TrafficEvent ended)
 {
-	const telemetry::Hostname name =
-		ended.server_name.empty()
-			? name_for_(ended.packet.source, ended.packet.destination)
-			: telemetry::Hostname{ended.server_name, telemetry::NameSource::observed};
+	const telemetry::Hostname name = name_of(ended);
+	if (name.is_own() && ended.direction == "outbound")
+		set_rule(ended, name.text);
+	const std::string workload = workload_of(ended.packet.source, telemetry::start_of(ended));
 	const std::int64_t time_ms = std::exchange(ended.time_ms, 0); // The message need not format it too.
 	const v1::Event event = to_message(ended);
 	JsonLine line(event.kind(), Severity::info, time_ms, router_.node);
 	line.add("direction", event.direction());
 	add_connection(line, event, name);
+	line.add("workload", workload);
 	line.add("duration_ms", event.duration_ms());
 	line.add("packets_out", event.packets_out());
 	line.add("bytes_out", event.bytes_out());
@@ -123,6 +132,8 @@ void TrafficLog::on_flow(const telemetry::FlowChange &change)
 	const FlowReading flow{change.flow};
 	if (change.is_end && router_.wants(topic::flows))
 		log_flow_end(change.named());
+	else if (router_.wants(topic::flows))
+		(void)name_for_(change.named()); // The flow keeps this name until its end.
 	if (flow.is_translated && router_.wants(topic::nat))
 		router_.publish(topic::nat,
 				ipfix_nat(flow.is_inbound ? flow.inbound_headers() : flow.outbound_headers(),

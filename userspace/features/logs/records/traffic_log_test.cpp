@@ -34,7 +34,7 @@ struct Logging {
 	}
 	SystemClock clock;
 	Router router{"fw1"};
-	TrafficLog traffic{router, [](const Address &, const Address &) { return telemetry::Hostname(); }};
+	TrafficLog traffic{router, [](const dataplane::TrafficEvent &) { return telemetry::Hostname(); }};
 	telemetry::EventFeed events;
 	telemetry::TrafficDecoder decoder{events,
 					  [](dataplane::TrafficEvent &event) { event.rule_name = "web"; }};
@@ -85,6 +85,19 @@ TEST_CASE("an output gets only its topics, and a tunnel's record has a protocol 
 	      R"("generation":0,"reason":"none","duration_ms":1500,"packets_out":10,"bytes_out":1000,)"
 	      R"("packets_in":20,"bytes_in":20000})"
 	      "\n");
+}
+
+TEST_CASE("a record names the pod that had the address when its connection began")
+{
+	const TemporaryDirectory directory;
+	Logging logging({.type = OutputType::file, .topics = topic::denials, .path = directory / "log"});
+	logging.traffic.workload_of = [](const Address &, Instant time) {
+		return time < Instant(std::chrono::seconds(2)) ? "ci/first" : "ci/second";
+	};
+	logging.traffic.on_denial(
+		{telemetry::DenialRecord::Kind::sample, {.kind = NW_EVENT_denied, .time_ns = 1}});
+	logging.flush();
+	CHECK(SystemFiles().read(directory / "log").value().contains(R"("workload":"ci/first")"));
 }
 
 TEST_CASE("a throttled source is logged without a count")

@@ -4,7 +4,7 @@
 #include <map>
 #include <utility>
 
-namespace neuwerk::daemon {
+namespace neuwerk {
 
 template <typename Key, typename Value>
 class RecentMap {
@@ -36,4 +36,4 @@ private:
 	std::map<Key, Value> new_, old_;
 };
 
-} // namespace neuwerk::daemon
+} // namespace neuwerk
