@@ -1,4 +1,5 @@
 """Tests with real packets that the history has one verdict for a connection, and separates shown names from inferred ones."""
+import contextlib
 import csv
 import datetime
 import io
@@ -10,7 +11,7 @@ from lab.client_hellos import hello_of, initial_of
 from lab.collectors import json_lines
 from lab.dns_proxy import AAAA, CNAME, address_record, exchange, fresh_address, query, reaches, record, wire
 from lab.hosts import CLIENT, FAR, TcpServer, echo
-from lab.service import FAR6, HTTP, NAME, OTHER_NAME, ServiceTest, intercept, request
+from lab.service import FAR6, HTTP, NAME, OTHER_NAME, ServiceTest, document, intercept, request
 
 ECHO, QUIC, CLOSED = 7443, 443, 25
 STRANGER, RESOLVER = "10.0.0.22", "10.0.0.53"
@@ -138,6 +139,64 @@ class Evidence(ServiceTest):
         (flow,) = json.loads(self.api("GET", f"/api/v1/flows?address={address}"))
         self.assertEqual((flow["hostname"], flow["hostname_source"]), ("own.test", "client_lookup"))
         self.logged(kind="denied", destination_address=address, hostname="own.test", hostname_source="client_lookup")
+
+    def test_an_inferred_name_comes_from_a_lookup_before_the_connection(self):
+        self.enforce(SITES | {"match": {"proto": "tcp", "dst_ports": [ECHO]}}, rule("names", "allow", hosts=[".test"], proto="tcp", dst_ports=[HTTP]))
+        address = self.shared_address("one.test", "two.test")
+        connections = []
+        for name in ("one.test", "two.test") * 10:
+            exchange(self.client, query(name))
+            connections.append((self.send(address, b"SSH-2.0-client\r\n").getsockname()[1], name))
+            self.assertFalse(reaches(self.client, address, CLOSED, patience_s=0.01))
+        self.assert_stored(address, *((verdict, name, "client_lookup", 10) for verdict in ("allowed", "denied") for name in ("one.test", "two.test")))
+        flows = json.loads(self.api("GET", f"/api/v1/flows?address={address}"))
+        self.assertCountEqual([(each["inside_port"], each["hostname"]) for each in flows], connections)
+        self.enforce(rule("none", "deny"))
+        for port, name in connections:
+            self.assertEqual(self.logged(kind="flow_ended", destination_address=address, source_port=port)["hostname"], name)
+
+    def test_a_connection_has_the_rule_of_its_name_and_not_that_of_its_address(self):
+        self.enforce(*(rule(name, "allow", hosts=[f"{name}.test"], proto="tcp", dst_ports=[ECHO]) for name in ("left", "right")))
+        address = self.shared_address("right.test", "left.test")
+        self.send(address, hello_of("right.test"))
+        self.assert_stored(address, ("allowed", "right.test", "observed", 1), words=("--rule", "right"))
+
+    def test_a_review_knows_all_names_of_an_address_and_only_open_connections(self):
+        self.enforce(default="allow")
+        address = self.shared_address("kept.test", "dropped.test", client=STRANGER)
+        self.send(address, b"SSH-2.0-client\r\n")
+        for _ in range(3):
+            self.assertTrue(reaches(self.client, address, HTTP))
+        self.assert_stored(address, ("allowed", "", "", 4))
+
+        def review(name):
+            draft = document(rule("one", "allow", hosts=[name], proto="tcp", dst_ports=[ECHO]))
+            report = self.appliance.ctl("policy", "diff", "-", input=json.dumps(draft))
+            return [sorted(str(each.get("port", each.get("destination_port"))) for each in listed if address in each.values())
+                    for listed in (report["replay"]["items"], report.get("ending_flows") or [])]
+        eventually(lambda: review("kept.test") == [[str(HTTP)], []], "only the closed connections would be denied", self.patience_s)
+        self.assertEqual(review("other.test"), [sorted([str(HTTP), str(ECHO)]), [str(ECHO)]])
+
+    def test_explain_takes_the_name_of_an_address(self):
+        self.enforce(SITES)
+        address, other = self.shared_address("good.test", "bad.test"), self.shared_address("far.test")
+        self.enforce(rule("bad", "deny", hosts=["bad.test"]), SITES)
+
+        def explain(**question):
+            return json.loads(self.api("POST", "/api/v1/policy/explain",
+                                       {"source": CLIENT, "destination": address, "protocol": "tcp", "destination_port": ECHO} | question))
+        for name, is_shown, expected in ("good.test", True, True), ("bad.test", True, False), ("far.test", True, False), ("good.test", False, False):
+            with self.subTest(name=name, is_shown=is_shown):
+                self.assertEqual(explain(hostname=name, shows_hostname=is_shown)["allowed"], expected)
+                with contextlib.suppress(OSError), contextlib.closing(self.dial(ECHO, address)) as connection:
+                    connection.sendall(hello_of(name) if is_shown else b"SSH-2.0-client\r\n")
+                    self.assertEqual(bool(connection.recv(1)), expected)
+                    continue
+                self.assertFalse(expected)
+        self.assertIn("no DNS answer", explain(hostname="far.test", shows_hostname=True)["why"])
+        self.assertTrue(explain(destination=other, hostname="far.test")["allowed"])
+        for bad in {"hostname": "*.test"}, {"hostname": 7}, {"shows_hostname": True}, {"hostname": "a.test", "destination": "b.test"}:
+            self.assertRaisesRegex(AssertionError, "hostname: ", explain, **bad)
 
     def test_an_inferred_name_is_the_one_that_the_client_asked_for_and_not_its_cname(self):
         self.enforce(SITES)

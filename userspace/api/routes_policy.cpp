@@ -30,6 +30,8 @@ constexpr std::string_view review_schema = R"({"type": "object", "properties": {
 "document": {"type": "object", "description": "with ?document=true: the document as a write would store it"}}, "optional": ["document"]})";
 constexpr std::string_view question_schema = R"({"title": "ExplainRequest", "type": "object", "properties": {
 "source": {"type": "string"}, "destination": {"type": "string", "description": "an address, a hostname or a URL"},
+"hostname": {"type": "string", "description": "for an address: the name under which the client reaches it"},
+"shows_hostname": {"type": "boolean", "description": "whether the connection has that name as its TLS server name or Host; by default only on ports 80 and 443"},
 "method": {"type": "string", "description": "for a URL; GET by default"},
 "headers": {"type": "object", "additionalProperties": {"type": "string"}, "description": "for a URL"},
 "protocol": {"type": "string", "description": "tcp, udp, icmp, icmpv6, esp, gre or a number; required without a URL"},

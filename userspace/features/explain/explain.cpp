@@ -199,6 +199,30 @@ Result<std::optional<model::HttpCall>> take_call(boost::json::object &request)
 	return call;
 }
 
+struct NameOfAddress {
+	std::string name; // empty: none was given
+	std::optional<bool> is_shown;
+};
+
+// Takes `hostname` and `shows_hostname` out of the request.
+Result<NameOfAddress> take_hostname(boost::json::object &request)
+{
+	const boost::json::value name = request["hostname"], is_shown = request["shows_hostname"];
+	request.erase("hostname");
+	request.erase("shows_hostname");
+	if (!is_shown.is_null() && (!is_shown.is_bool() || name.is_null()))
+		return fail(ErrorKind::invalid_argument,
+			    "shows_hostname: expected true or false, and a hostname");
+	if (name.is_null())
+		return NameOfAddress();
+	auto parsed = name.is_string() ? hosts::parse_name(name.get_string())
+				       : fail(ErrorKind::invalid_argument, "expected a text");
+	if (!parsed)
+		return fail(ErrorKind::invalid_argument, "hostname: " + parsed.error().what);
+	return NameOfAddress{std::move(*parsed),
+			     is_shown.is_bool() ? std::optional(is_shown.get_bool()) : std::nullopt};
+}
+
 // A client with another resolver creates no grant. Unless it shows the name, its address alone decides.
 void explain_without_query(NodeMonitor &node, const model::Packet &packet, bool is_resolved,
 			   boost::json::object &answer)
@@ -235,23 +259,31 @@ void explain_unresolved(const names::NameRules &rules, const names::NameVerdict 
 	answer["dns"].get_object()["only_cause"] = true;
 }
 
-// Resolves the name as the client would, and evaluates the packet to its first address.
+// Resolves the name as the client would, and evaluates the packet to its first address unless it has one.
+// `other_names` are as in names::Attempt.
 Result<std::string> explain_by_name(const ExplainSources &sources, model::Packet packet,
-				    const std::string &name, const model::HttpCall *call)
+				    const std::string &name, const model::HttpCall *call,
+				    std::span<const std::string> other_names = {})
 {
 	const auto &[node, dns, sets, expired_rules, lacks_ca] = sources;
 	const auto probe = NW_TRY(dns ? dns->probe({name, packet.source.is_ipv4()}, packet.source)
 				      : fail(ErrorKind::unavailable, "no policy is active yet"));
 	const names::NameRules &rules = probe.policy->rules;
 	const bool is_resolved = !probe.addresses.empty();
-	if (is_resolved)
+	if (is_resolved && packet.destination == model::placeholder_for(packet.source))
 		packet.destination = probe.addresses.front();
 	std::vector<std::string_view> targets;
 	for (const names::Alias &alias : probe.aliases)
 		targets.push_back(alias.target);
 	names::Prediction prediction{};
 	const auto decide = [&](const policy::CompiledPolicy &tables) {
-		prediction = names::predict(tables, rules, {packet, name, call, targets});
+		prediction = names::predict(
+			tables, rules,
+			{.packet = packet,
+			 .name = name,
+			 .call = call,
+			 .alias_targets = targets,
+			 .other_names = probe.verdict.denies ? decltype(other_names)() : other_names});
 		return prediction.decision;
 	};
 	const NodeMonitor::Assumption assumed{probe.policy->generation, decide};
@@ -388,6 +420,60 @@ Result<std::string> explain_by_address(const ExplainSources &sources, const mode
 	return boost::json::serialize(answer);
 }
 
+// The connection shows a name for which no known answer has its address, so only other names can open it.
+Result<std::string> explain_unresolved_name(const ExplainSources &sources, const names::GrantPolicy &active,
+					    const names::Attempt &resolved,
+					    std::span<const std::string> other_names)
+{
+	names::Prediction prediction{};
+	bool lacks_only_address = false;
+	const auto decide = [&](const policy::CompiledPolicy &tables) {
+		names::Attempt attempt = resolved;
+		attempt.is_unresolved = true;
+		attempt.other_names = other_names;
+		prediction = names::predict(tables, active.rules, attempt);
+		lacks_only_address =
+			!prediction.is_allowed_without_audit() &&
+			names::predict(tables, active.rules, resolved).is_allowed_without_audit();
+		return prediction.decision;
+	};
+	const NodeMonitor::Assumption assumed{active.generation, decide};
+	const auto named = NW_TRY(sources.node.explain(resolved.packet, &assumed));
+	boost::json::object answer = answer_of(named);
+	add_inspection(answer, prediction, sources.lacks_ca && names::is_tls(resolved));
+	add_expired_rule(answer, sources.expired_rules.of_outbound(resolved));
+	add_sets(answer, sources.sets, named, resolved.packet, resolved.name);
+	if (lacks_only_address) {
+		answer["policy_allows"] = true;
+		answer[answer["allowed"] == true ? "hint" : "why"] = text(
+			"the policy allows ", resolved.name, ", but no DNS answer for it has this address");
+	}
+	return boost::json::serialize(answer);
+}
+
+// Many names share an address. A connection that shows one is evaluated by that name, and any other by all.
+Result<std::string> explain_at_address(const ExplainSources &sources, model::Packet packet,
+				       const NameOfAddress &given, const model::HttpCall *call)
+{
+	const NameLookup &dns = *sources.dns;
+	const std::vector<std::string> names = dns.names_at(packet);
+	if (!given.is_shown.value_or(call || names::is_web_traffic(packet)))
+		return explain_by_name(sources, packet, given.name, call, names);
+	const auto probe = NW_TRY(dns.probe({given.name, packet.source.is_ipv4()}, packet.source));
+	const auto has_name = [&](const names::Grant &grant) { return grant.name == given.name; };
+	// A rule that denies the name does so at every address.
+	if (std::ranges::contains(probe.addresses, packet.destination) ||
+	    std::ranges::contains(names, given.name) ||
+	    (!probe.verdict.is_allowed && probe.verdict.is_by_name) ||
+	    std::ranges::any_of(dns.expired_grants(packet.destination, packet.source), has_name))
+		return explain_by_name(sources, packet, given.name, call);
+	if (given.is_shown && !names::has_any_resolver(probe.policy->rules, packet.source))
+		return explain_unresolved_name(sources, *probe.policy, {packet, given.name, call}, names);
+	// The client or the node resolves the name again.
+	packet.destination = model::placeholder_for(packet.source);
+	return explain_by_name(sources, packet, given.name, call);
+}
+
 } // namespace
 
 Result<std::string> explain_packet(const ExplainSources &sources, const std::string &body)
@@ -395,12 +481,18 @@ Result<std::string> explain_packet(const ExplainSources &sources, const std::str
 	boost::system::error_code failure;
 	boost::json::value written = boost::json::parse(body, failure);
 	const auto call = NW_TRY(written.is_object() ? take_call(written.get_object()) : std::nullopt);
+	const auto given =
+		NW_TRY(written.is_object() ? take_hostname(written.get_object()) : NameOfAddress());
 	v1::ExplainRequest request;
-	if (!v1::from_json(call ? boost::json::serialize(written) : body, request))
+	if (!v1::from_json(call || !given.name.empty() ? boost::json::serialize(written) : body, request))
 		return fail(ErrorKind::invalid_argument,
 			    "invalid json: expected the source, destination, protocol and ports of a packet");
 	const auto packet = NW_TRY(packet_of(request));
 	const model::HttpCall *sent = call ? &*call : nullptr;
+	if (!given.name.empty() && hosts::looks_like_name(request.destination()))
+		return fail(ErrorKind::invalid_argument, "hostname: the destination must be an address");
+	if (!given.name.empty() && sources.dns)
+		return explain_at_address(sources, packet, given, sent);
 	if (!hosts::looks_like_name(request.destination()))
 		return explain_by_address(sources, packet, sent);
 	const auto name = hosts::parse_name(request.destination());

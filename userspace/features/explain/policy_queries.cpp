@@ -9,6 +9,7 @@
 #include "policy/dns/connection.h"
 #include "policy/model/rule_traits.h"
 #include "features/explain/explain.h"
+#include "telemetry/events/traffic_events.h"
 
 namespace neuwerk::daemon {
 
@@ -62,7 +63,10 @@ Result<std::string> NodePolicyQueries::diff_policies(const std::string &from, co
 			      const std::string &server_name) {
 		const std::string name =
 			server_name.empty() && dns_ ? dns_->name_of(packet.destination) : server_name;
-		names::Attempt attempt{.packet = packet, .name = name, .may_have_name = true};
+		const auto others =
+			server_name.empty() && dns_ ? dns_->names_at(packet) : std::vector<std::string>();
+		names::Attempt attempt{
+			.packet = packet, .name = name, .may_have_name = true, .other_names = others};
 		const names::Prediction before = names::predict(then->compiled, old_names, attempt);
 		if (&compiled == &then->compiled)
 			return before.decision;
@@ -84,7 +88,7 @@ Result<std::string> NodePolicyQueries::diff_policies(const std::string &from, co
 	if (flows && dns_)
 		for (auto &[packet, hostname] : flows->examples)
 			if (hostname.empty())
-				hostname = dns_->name_of(packet.destination);
+				hostname = dns_->name_for(telemetry::listed_flow(packet, 0)).text;
 	return difference_report({then->policy, then->compiled, old_names},
 				 {now->policy, now->compiled, new_names}, nothing.compiled, flows,
 				 sets_ ? sets_->lists(sets::ListKind::feed) : sets::Lists(),

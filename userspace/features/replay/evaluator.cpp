@@ -3,6 +3,7 @@
 
 #include "abi/verdict.h"
 #include "base/text.h"
+#include "path/grant.h"
 #include "path/packet.h"
 #include "policy/dns/connection.h"
 
@@ -12,7 +13,7 @@ namespace {
 
 using Effect = Outcome::Effect;
 
-constexpr std::uint16_t typical_source_port = 49152, plain_http_port = 80;
+constexpr std::uint16_t typical_source_port = 49152, plain_http_port = 80, ssh_port = 22;
 
 bool is_passing(const nw_decision &decision)
 {
@@ -66,8 +67,8 @@ bool reads_headers(const model::Rule &rule)
 
 } // namespace
 
-Evaluator::Evaluator(Side base, Side draft)
-    : base_(std::move(base)), draft_(std::move(draft)),
+Evaluator::Evaluator(Side base, Side draft, NamesAt names_at)
+    : base_(std::move(base)), draft_(std::move(draft)), names_at_(std::move(names_at)),
       reads_headers_(policy::has_rule(base_.policy, reads_headers) ||
 		     policy::has_rule(draft_.policy, reads_headers))
 {
@@ -127,6 +128,29 @@ Outcome Evaluator::of_inbound(const history::Record &record) const
 	return compare(first_packet(record, record.address, record.client), false).value_or(Outcome());
 }
 
+// All names of an address decide on a connection that shows none. A record with an inferred name may be a
+// connection whose server name was not read.
+std::vector<std::string> Evaluator::other_names(const history::Record &record,
+						const model::Packet &packet) const
+{
+	const bool is_inferred = record.hostname_source == history::NameSource::client_lookup ||
+				 record.hostname_source == history::NameSource::resolver_lookup;
+	if (!names_at_ || !has_passed(record) || !(record.hostname.empty() || is_inferred))
+		return {};
+	std::vector<std::string> names = names_at_(packet);
+	std::erase(names, record.hostname);
+	if (names.empty() || record.hostname.empty())
+		return names;
+	const bool shows_none =
+		record.protocol != NW_PROTOCOL_TCP
+			? record.port != NW_PORT_HTTPS
+			: record.port == ssh_port ||
+				  names::predict(base_.compiled, base_.rules, {packet, record.hostname})
+						  .decision.flags &
+					  NW_DECISION_CHECKS_NAME;
+	return shows_none ? names : std::vector<std::string>();
+}
+
 Outcome Evaluator::of_outbound(const history::Record &record) const
 {
 	std::optional<model::HttpCall> call;
@@ -135,10 +159,13 @@ Outcome Evaluator::of_outbound(const history::Record &record) const
 		if (!call || reads_headers_)
 			return {Effect::unknown};
 	}
-	const names::Attempt attempt{.packet = first_packet(record, record.client, record.address),
+	const model::Packet packet = first_packet(record, record.client, record.address);
+	const std::vector<std::string> others = other_names(record, packet);
+	const names::Attempt attempt{.packet = packet,
 				     .name = record.hostname,
 				     .call = call ? &*call : nullptr,
-				     .may_have_name = has_passed(record)};
+				     .may_have_name = has_passed(record),
+				     .other_names = others};
 	const names::Prediction now = names::predict(draft_.compiled, draft_.rules, attempt);
 	if (has_passed(record) ? is_passing(now.with_query()) : !is_passing(now.decision))
 		return {};

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "base/timestamps.h"
 #include "controller/config/config.h"
+#include "features/dns/dns.h"
 #include "features/history/history.h"
 #include "features/history/views.h"
 #include "features/replay/run.h"
@@ -85,11 +86,14 @@ Result<std::shared_ptr<replay::Run>> Replay::begin(api::Services &services, cons
 	});
 	auto base = NW_TRY(
 		draft.and_then([&](const auto &) { return status_.monitor().compile(record.document); }));
+	if (const auto &refresh = history_.views().refresh) // Open flows may not have their server names yet.
+		refresh(std::nullopt);
 	return std::make_shared<replay::Run>(replay::Side(std::move(base.policy), base.compiled),
 					     replay::Side(std::move(draft->policy), draft->compiled), since_s,
 					     now_s,
 					     has_since ? "Since " + format_time_s(since_s)
-						       : text("In the last ", default_period_days, " days"));
+						       : text("In the last ", default_period_days, " days"),
+					     std::bind_front(&Dns::names_at, &dns_));
 }
 
 Result<std::shared_ptr<replay::Run>> Replay::resume(const std::string &token, const api::Call &call)

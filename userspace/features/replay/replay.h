@@ -16,17 +16,18 @@ class Run;
 
 namespace neuwerk::daemon {
 
+class Dns;
 class History;
 class Status;
 
 class Replay final : public Component {
 public:
-	using Dependencies = Needs<Status, History>;
+	using Dependencies = Needs<Status, History, Dns>;
 	static constexpr std::size_t paused_replay_limit_count = 8; // Each holds two compiled policies.
 	static constexpr Duration pause_timeout = std::chrono::seconds(30);
 
-	Replay(Context &context, Status &status, History &history)
-	    : context_(context), status_(status), history_(history)
+	Replay(Context &context, Status &status, History &history, Dns &dns)
+	    : context_(context), status_(status), history_(history), dns_(dns)
 	{
 	}
 
@@ -50,6 +51,7 @@ private:
 	Context &context_;
 	Status &status_;
 	History &history_;
+	const Dns &dns_;
 	std::mutex mutex_;
 	std::list<Paused> paused_; // the oldest first
 };

@@ -6,9 +6,10 @@
 
 namespace neuwerk::replay {
 
-Run::Run(Side base, Side draft, std::int64_t since_s, std::int64_t until_s, std::string words)
-    : evaluator_(std::move(base), std::move(draft)), since_s_(since_s), until_s_(until_s),
-      words_(std::move(words))
+Run::Run(Side base, Side draft, std::int64_t since_s, std::int64_t until_s, std::string words,
+	 NamesAt names_at)
+    : evaluator_(std::move(base), std::move(draft), std::move(names_at)), since_s_(since_s),
+      until_s_(until_s), words_(std::move(words))
 {
 }
 

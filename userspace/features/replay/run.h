@@ -26,7 +26,8 @@ class Run {
 public:
 	// The period is given in Unix seconds, and includes both. `words` describe it, as in "In the last 7
 	// days".
-	Run(Side base, Side draft, std::int64_t since_s, std::int64_t until_s, std::string words);
+	Run(Side base, Side draft, std::int64_t since_s, std::int64_t until_s, std::string words,
+	    NamesAt names_at = {});
 
 	// Reads each node for at most history::search_time.
 	void step(const Histories &histories, const Clock &clock);

@@ -102,6 +102,30 @@ std::string finished(Run run, const Histories &histories, const char *key = "sen
 
 } // namespace
 
+TEST_CASE("all names of a shared address decide on a connection that shows none")
+{
+	const auto only = [](std::string_view name) {
+		return text("{id: one, action: allow, match: {hosts: [", name, "]}}");
+	};
+	const NamesAt shared = [](const model::Packet &) {
+		return std::vector<std::string>{"a.test", "b.ads.test"};
+	};
+	constexpr std::string_view all = "{id: all, action: allow, match: {}}";
+	const auto is_listed = [&](const Record &record, std::string_view base, std::string_view draft) {
+		StoredNode node({record});
+		return finished({side_of(base), side_of(draft), start_s, end_s, "Today", shared},
+				node.as_other(), "items") != "[]";
+	};
+	CHECK_FALSE(is_listed(visit(1, ""), all, only("a.test")));
+	CHECK(is_listed(visit(1, ""), all, only("c.test")));
+	CHECK(is_listed(visit(1, ""), only("a.test"), only("c.test")));
+	Record inferred = visit(1, "a.test");
+	inferred.hostname_source = history::NameSource::client_lookup;
+	CHECK_FALSE(is_listed(inferred, all, text(block, all))); // Its server name was not read.
+	inferred.port = 22;
+	CHECK(is_listed(inferred, all, text(block, all)));
+}
+
 TEST_CASE("a replay counts only what the draft changes, on this node and on another")
 {
 	Record query = visit(3, "ads.test", 2), sum = visit(3, "", 1500);

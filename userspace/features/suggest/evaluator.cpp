@@ -16,7 +16,8 @@ names::Attempt attempt_of(const Connection &connection)
 	return {.packet = connection.packet,
 		.name = connection.hostname,
 		.call = connection.call ? &*connection.call : nullptr,
-		.may_have_name = true};
+		.may_have_name = true,
+		.other_names = connection.other_names};
 }
 
 } // namespace

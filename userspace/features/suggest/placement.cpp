@@ -5,10 +5,13 @@
 // 3. default_policy decides. The new rule goes last in the group with the client's longest prefix.
 // 4. The client is in no group. It gets a group of its own.
 //
-// A rule for one client goes into a group of that client, before the group that these cases choose.
+// A rule for one client goes into a group of that client, before the group that these cases choose. Case 3
+// takes a group that was created in this way only if the client has no other.
 #include "features/suggest/placement.h"
 
+#include "base/address.h"
 #include "base/text.h"
+#include "policy/model/order.h"
 #include "policy/model/rule_traits.h"
 #include "policy/model/verdicts.h"
 #include "path/packet.h"
@@ -27,18 +30,38 @@ std::array<std::size_t, 4> evaluation_rank(const Evaluator &current, model::Deci
 		rule ? rule->priority : SIZE_MAX, decider.rule};
 }
 
-// Returns the number of groups if none contains the client.
-std::size_t narrowest_group(const std::vector<model::SourceGroup> &groups, const Address &client)
+bool has_only(const model::SourceGroup &group, const Address &client)
 {
+	return !group.is_disabled && group.sources == model::Sources{{{client, client.bit_count()}}, {}};
+}
+
+bool is_created_for(const model::SourceGroup &group, const Address &client)
+{
+	return has_only(group, client) && group.id.starts_with(client_group_id(client));
+}
+
+// Returns the number of groups if none contains the client.
+std::size_t narrowest_group(const Evaluator &current, const Address &client)
+{
+	const auto &groups = current.policy.source_groups;
 	std::size_t best = groups.size();
 	int best_length = -1;
 	for (std::size_t group = 0; group < groups.size(); group++)
 		for (const Network &network : groups[group].sources.prefixes)
 			if (!groups[group].is_disabled && network.length > best_length &&
-			    network.contains(client)) {
+			    network.contains(client) && !is_created_for(groups[group], client)) {
 				best = group;
 				best_length = network.length;
 			}
+	if (best < groups.size())
+		return best;
+	const names::NameRules &rules = current.name_rules; // It may be in a set or a Kubernetes source.
+	best = std::min(best, model::index_of_group(rules.group_of(client)));
+	if (best < groups.size() && is_created_for(groups[best], client))
+		for (const std::size_t group : policy::by_priority(groups))
+			if (!groups[group].is_disabled && !is_created_for(groups[group], client) &&
+			    rules.holds(rules.group_named(groups[group].id), client))
+				return group;
 	return best;
 }
 
@@ -46,15 +69,10 @@ Place place_before(const Evaluator &current, model::Decider decider, const Addre
 		   bool is_for_client)
 {
 	const auto &groups = current.policy.source_groups;
-	const auto is_clients_own = [&](std::size_t index) {
-		return !groups[index].is_disabled &&
-		       groups[index].sources == model::Sources{{{client, client.bit_count()}}, {}};
-	};
+	const auto is_clients_own = [&](std::size_t index) { return has_only(groups[index], client); };
 	std::size_t group = model::index_of_group(decider.group);
 	if (group >= groups.size())
-		group = narrowest_group(groups, client);
-	if (group == groups.size()) // It may be in a set or a Kubernetes source.
-		group = std::min(group, model::index_of_group(current.name_rules.group_of(client)));
+		group = narrowest_group(current, client);
 	if (group == groups.size())
 		return {group, 0, client};
 	if (!is_for_client || is_clients_own(group))
@@ -80,6 +98,11 @@ std::string packet_obstacle(const Connection &connection, const nw_decision &dec
 }
 
 } // namespace
+
+std::string client_group_id(const Address &client)
+{
+	return "client-" + format_address(client);
+}
 
 Placement place_rule(const Evaluator &current, const Connection &connection, const Options &options)
 {

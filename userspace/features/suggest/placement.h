@@ -14,4 +14,7 @@ struct Placement {
 [[nodiscard]] Placement place_rule(const Evaluator &current, const Connection &connection,
 				   const Options &options);
 
+// A group that is created for one client has this id, perhaps with a further number.
+[[nodiscard]] std::string client_group_id(const Address &client);
+
 } // namespace neuwerk::suggest

@@ -42,7 +42,7 @@ std::string group_id_at(const Evaluator &current, const Place &place)
 {
 	if (!place.new_group_for)
 		return current.policy.source_groups[place.group].id;
-	return unique_id("client-" + format_address(*place.new_group_for), [&](const std::string &id) {
+	return unique_id(client_group_id(*place.new_group_for), [&](const std::string &id) {
 		return current.name_rules.group_named(id) != NW_NO_GROUP;
 	});
 }

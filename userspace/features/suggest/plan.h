@@ -23,8 +23,9 @@ struct Connection {
 	std::uint64_t count = 0;
 	std::int64_t last_seen_s = 0;
 	std::string network = {}; // If set, the rule for the hostname opens no address outside it.
-	std::optional<model::HttpCall> call = {}; // If set, it gets an HTTP rule.
-	std::string path_prefix = {};             // If set, that rule allows the whole directory.
+	std::optional<model::HttpCall> call = {};  // If set, it gets an HTTP rule.
+	std::string path_prefix = {};              // If set, that rule allows the whole directory.
+	std::vector<std::string> other_names = {}; // as in names::Attempt
 
 	[[nodiscard]] bool has_address() const;
 	[[nodiscard]] bool has_ports() const;

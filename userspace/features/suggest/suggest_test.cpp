@@ -226,6 +226,19 @@ TEST_CASE("an enforced denial becomes a rule only on request, and goes before ev
 	}
 }
 
+TEST_CASE("after a rule for one client, a rule for its whole group goes into the group that it came from")
+{
+	const std::string office =
+		"source_groups:\n  - {id: apps, mode: enforce, sources: {cidrs: [10.0.0.0/24]}}\n";
+	const std::string first = Outcome(office, {packet("", 22)}, {"", true, true, true}).proposal.document;
+	for (const bool is_for_client : {false, true}) {
+		const Outcome second(first, {packet("", 25)}, {"", true, true, is_for_client});
+		CHECK(second.plan.rules.at(0).group == (is_for_client ? "client-10.0.0.2" : "apps"));
+		CHECK(second.allows("", 25));
+		CHECK(second.allows("", 25, "10.0.0.3") != is_for_client);
+	}
+}
+
 TEST_CASE("a list that an anchor shares does not give the new rule to another group")
 {
 	const Outcome outcome(

@@ -9,7 +9,7 @@ import { explain, isAudited } from "../explain/explanation";
 import { RuleLink } from "../policy/rule_link";
 import { useEnforcedRevision } from "../policy/status";
 import { Hostname } from "./hostname";
-import { connectionOf, type Row } from "./row";
+import { connectionOf, NO_SERVER_NAME, type Row } from "./row";
 
 /** A row that only scrolls past causes no request. */
 const SETTLE_MS = 200;
@@ -23,8 +23,13 @@ const TONES = {
 } as const;
 
 async function passes(row: Row, client: string, signal: AbortSignal) {
-	if (row.address)
-		return explain(connectionOf(row, client), signal).then((answer) => answer.allowed && !isAudited(answer));
+	if (row.address) {
+		// Only a URL with an address stands for TLS without a server name.
+		const request = row.reason === NO_SERVER_NAME ? { method: "GET", path: "/" } : row.request;
+		const answer = await explain(connectionOf({ ...row, request }, client), signal);
+		const { needs_certificate, needs_response } = answer.inspection ?? {};
+		return answer.allowed && !isAudited(answer) && !needs_certificate && !needs_response;
+	}
 	const answer = await get<DnsExplanation>(withQuery("dns/explain", { name: row.hostname, client }), signal);
 	return answer.allowed && !answer.audited;
 }

@@ -9,13 +9,13 @@ import { historyRow } from "./history_rows";
 import { nameFields } from "./hostname";
 import { NO_SERVER_NAME, type Row, type View } from "./row";
 
-/** The policy alone decides about these types, so an explanation can tell whether the traffic passes now. */
+/** The policy alone decides about these types. */
 const POLICY_TYPES = ["dns_deny", "l4_deny", "icmp_deny"];
 const OTHER_TYPES: Record<string, Pick<Row, "verdict" | "detail">> = {
 	blocked: { verdict: "blocked", detail: "A temporary block covered this traffic." },
 	nat_exhausted: { verdict: "dropped", detail: "No NAT port was free." },
 	admission_deny: { verdict: "dropped", detail: "The flow table had no room." },
-	tls_deny: { verdict: "denied", detail: "The TLS server name did not match the address." },
+	tls_deny: { verdict: "denied", detail: "The server name or Host is not allowed at this address and port." },
 };
 
 const HISTORY_ROWS = 1000;
@@ -23,6 +23,13 @@ const HISTORY_ROWS = 1000;
 function nameSourceOf({ hostname, sni, fqdn_resolved_by = [], sample_src_ips }: AuditFinding) {
 	if (hostname || sni) return "observed";
 	return sample_src_ips.every((client) => fqdn_resolved_by.includes(client)) ? "client_lookup" : "other_lookup";
+}
+
+/** Whether one explanation for each client can tell that the traffic passes now. */
+function isExplainable({ finding_type: type, reason = "policy", sni, proto, sample_requests = [] }: AuditFinding) {
+	if (type !== "tls_deny") return POLICY_TYPES.includes(type);
+	if (reason === NO_SERVER_NAME) return protocolName(proto ?? 0) === "tcp";
+	return reason === "policy" && Boolean(sni) && sample_requests.length <= 1;
 }
 
 function rowOf(finding: AuditFinding): Row {
@@ -42,6 +49,7 @@ function rowOf(finding: AuditFinding): Row {
 			icmp_type,
 			icmp_code,
 			finding.query_type,
+			finding.reason,
 		]),
 		verdict: finding.audited ? "audited" : (OTHER_TYPES[type]?.verdict ?? "denied"),
 		clients: finding.sample_src_ips,
@@ -53,7 +61,7 @@ function rowOf(finding: AuditFinding): Row {
 		icmp: icmp_type === null ? undefined : { icmp_type, icmp_code: icmp_code ?? 0 },
 		group,
 		rule: finding.rule ?? "",
-		revision: POLICY_TYPES.includes(type) ? finding.revision : undefined,
+		revision: isExplainable(finding) ? finding.revision : undefined,
 		timeS: finding.last_seen,
 		amount: finding.count,
 		detail: finding.detail ?? OTHER_TYPES[type]?.detail ?? "",
@@ -63,7 +71,7 @@ function rowOf(finding: AuditFinding): Row {
 	};
 }
 
-const keyOf = (row: Row, client?: string) => [client, row.address || row.hostname, row.protocol, row.port].join(" ");
+const keyOf = (row: Row, client?: string) => [client, row.address, row.hostname, row.protocol, row.port].join(" ");
 
 /** Sums the records of each client, destination and verdict. */
 async function rowsFromHistory(client: string, signal: AbortSignal) {
@@ -72,7 +80,7 @@ async function rowsFromHistory(client: string, signal: AbortSignal) {
 		const page = await get<HistoryPage>(withQuery("history", { client, verdict, limit: HISTORY_ROWS }), signal);
 		for (const record of page.items.filter(({ aggregated, count }) => count && !aggregated)) {
 			const row = historyRow(record);
-			const key = `${keyOf(row, record.client)} ${row.hostname} ${row.verdict}`;
+			const key = `${keyOf(row, record.client)} ${row.verdict}`;
 			const newer = rows.get(key);
 			if (newer) newer.amount += row.amount;
 			else rows.set(key, { ...row, key, isPartial: Boolean(page.next) });

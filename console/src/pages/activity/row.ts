@@ -1,6 +1,7 @@
 // Defines the row that denials, flows and DNS queries have in common, and what a view of the Activity page provides.
 import type { Coverage } from "../../ui/coverage";
 import type { Column } from "../../ui/virtual_table";
+import type { Connection } from "../explain/explanation";
 import type { Condition } from "./filter";
 
 export interface Row {
@@ -68,14 +69,19 @@ export interface View {
 const urlOf = ({ hostname, address, port }: Row, path: string) =>
 	`${port === 80 ? "http" : "https"}://${hostname || (address.includes(":") ? `[${address}]` : address)}:${port}${path}`;
 
-/** A DNS query names no port, so the console assumes that the client wants HTTPS. */
-export function connectionOf(row: Row, source: string) {
-	const { address, hostname, protocol, request } = row;
+/** The proxy has refused a name before it had an address. */
+const UNKNOWN_ADDRESSES = ["", "0.0.0.0", "::"];
+
+/** Many names share an address, so the question has the row's name. A DNS query has no port, so this assumes HTTPS. */
+export function connectionOf(row: Row, source: string): Connection {
+	const { address, hostname, protocol, request, nameSource } = row;
 	if (request) return { source, destination: urlOf(row, request.path), protocol, method: request.method };
 	if (!address) return { source, destination: hostname, protocol: "tcp", destination_port: 443 };
+	const isResolved = !UNKNOWN_ADDRESSES.includes(address);
 	return {
 		source,
-		destination: (row.reason && hostname) || address,
+		destination: isResolved ? address : hostname || address,
+		...(isResolved && hostname && { hostname, shows_hostname: nameSource === "observed" || undefined }),
 		protocol,
 		source_port: row.sourcePort,
 		destination_port: row.port,

@@ -115,7 +115,7 @@ function OutboundPanel({ row, onClose }: Props) {
 				<Explanation
 					key={client}
 					connection={connectionOf(row, client)}
-					hostname={address && hostname}
+					hostname={connectionOf(row, client).hostname}
 					onApplied={onClose}
 				/>
 			) : (

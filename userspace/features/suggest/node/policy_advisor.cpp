@@ -26,6 +26,7 @@ constexpr std::string_view rule_page_schema = NW_ENVELOPE_SCHEMA R"("revision": 
 "items": {"type": "array", "items": {"$ref": "#/components/schemas/RuleUsage"}}}, "title": "RulePage"})";
 constexpr std::string_view connection_schema = R"({"type": "object", "properties": {"source": {"type": "string"},
 "destination": {"type": "string", "description": "an address or a hostname"}, "hostname": {"type": ["string", "null"]},
+"shows_hostname": {"type": "boolean", "description": "as in ExplainRequest"},
 "protocol": {"type": ["string", "null"]}, "destination_port": {"type": ["integer", "null"], "minimum": 0, "maximum": 65535},
 "scope": {"type": "string", "enum": ["group", "client"]}, "document": {"type": ["string", "null"]}},
 "required": ["source", "destination"]})";

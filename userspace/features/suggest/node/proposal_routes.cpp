@@ -298,6 +298,8 @@ api::Response propose_rule(const ProposalDependencies &deps, const api::Call &ca
 	std::string scope, draft;
 	fields.optional("scope", scope, {"group", "client"});
 	fields.optional("document", draft);
+	bool shows_hostname = names::is_web_traffic(connection.packet);
+	fields.optional("shows_hostname", shows_hostname);
 	const auto base = fields.result().and_then([&] { return base_policy(deps, draft); });
 	if (const auto checked =
 		    base.and_then([&](const auto &) { return check_beyond_policy(deps, connection); });
@@ -306,6 +308,9 @@ api::Response propose_rule(const ProposalDependencies &deps, const api::Call &ca
 	suggest::Plan plan;
 	if (has_given_address)
 		drop_foreign_name(deps, base->current, connection, plan);
+	// The deny of another name can close the address for a connection that shows none.
+	if (has_given_address && !shows_hostname && base->current.allows(connection))
+		connection.other_names = deps.dns.names_at(connection.packet);
 	suggest::plan_rules(
 		base->current, {connection},
 		{.includes_denied = true, .overrides_denies = true, .is_for_client = scope == "client"},
