@@ -13,7 +13,7 @@ source_groups:
 
 
 def allow(name: str, port: int) -> str:
-    return f"{{id: port-{port}, action: allow, match: {{hosts: [{name}], proto: tcp, dst_ports: [{port}]}}}}"
+    return f"{{id: {name[:3]}-{port}, action: allow, match: {{hosts: [{name}], proto: tcp, dst_ports: [{port}]}}}}"
 
 
 class SharedAddress(ConsoleTest):
@@ -24,13 +24,17 @@ class SharedAddress(ConsoleTest):
         self.browser.go(f"/activity?q=group={mode}")
         self.browser.open_row(visit.destination, f"tcp/{visit.port}", verdict)
 
-    def apply_proposal(self, visit: Visit) -> None:
+    def apply(self, button: str, *expected: str) -> None:
         revision = self.appliance.ctl("policy", "status")["revision"]
-        self.browser.click("Propose a rule")
-        self.browser.see(f"gain access to {visit.destination} on TCP port {visit.port}")
+        self.browser.click(button)
+        self.browser.click("Show the YAML", "summary")
+        self.browser.wait(lambda: self.browser.find("ins", *expected), f"a new rule with {expected}")
         self.browser.fill(confirm="")
         self.browser.click("Apply")
         self.browser.see(f"Revision {revision + 1} is enforced")
+
+    def apply_proposal(self, visit: Visit) -> None:
+        self.apply("Propose a rule", f"hosts: [{visit.destination}]", str(visit.port))
 
     def assert_rows_agree(self, mode: str, denied: list[Visit], fixed: list[Visit]) -> None:
         """A fixed visit comes first, so that the others cannot be waiting for their evaluation."""
@@ -63,13 +67,14 @@ class SharedAddress(ConsoleTest):
         self.assert_rows_agree("enforce", [], [fetch, install])
         self.assert_traffic([], [clone, install, fetch])
 
-        self.browser.click("Block the hostname")
-        self.browser.see("lose access")
-        self.browser.fill(confirm="")
-        self.browser.click("Apply")
-        self.browser.see_no("lose access")
+        # The tests of the proposals would refuse the block.
+        self.appliance.apply(POLICY.format(mode="enforce", rules=f"{allow(GIT, TLS)}, {allow(PIP, TLS)}, {allow(GIT, NAMELESS)}"))
+        self.open_row("enforce", install, "Passes now")
+        self.apply("Block the hostname", PIP, "deny")
         eventually(lambda: not passes(self.appliance, install, 1), "the block", TIMEOUT_S)
         self.assert_traffic([fetch], [clone])  # Without a server name, the block holds for the whole address.
+        self.open_row("enforce", install, "Denied")
+        self.browser.see(f"block-{PIP} in revision")
         self.assert_rows_agree("enforce", [fetch], [])
         self.apply_proposal(fetch)
         self.assert_traffic([install], [fetch, clone])

@@ -143,15 +143,18 @@ class Evidence(ServiceTest):
     def test_an_inferred_name_comes_from_a_lookup_before_the_connection(self):
         self.enforce(SITES | {"match": {"proto": "tcp", "dst_ports": [ECHO]}}, rule("names", "allow", hosts=[".test"], proto="tcp", dst_ports=[HTTP]))
         address = self.shared_address("one.test", "two.test")
-        connections = []
+        sockets, connections = [], []
         for name in ("one.test", "two.test") * 10:
             exchange(self.client, query(name))
-            connections.append((self.send(address, b"SSH-2.0-client\r\n").getsockname()[1], name))
+            sockets.append(self.send(address, b"SSH-2.0-client\r\n"))
+            connections.append((sockets[-1].getsockname()[1], name))
             self.assertFalse(reaches(self.client, address, CLOSED, patience_s=0.01))
         self.assert_stored(address, *((verdict, name, "client_lookup", 10) for verdict in ("allowed", "denied") for name in ("one.test", "two.test")))
         flows = json.loads(self.api("GET", f"/api/v1/flows?address={address}"))
         self.assertCountEqual([(each["inside_port"], each["hostname"]) for each in flows], connections)
         self.enforce(rule("none", "deny"))
+        for each in sockets:
+            each.close()
         for port, name in connections:
             self.assertEqual(self.logged(kind="flow_ended", destination_address=address, source_port=port)["hostname"], name)
 
@@ -180,12 +183,14 @@ class Evidence(ServiceTest):
     def test_explain_takes_the_name_of_an_address(self):
         self.enforce(SITES)
         address, other = self.shared_address("good.test", "bad.test"), self.shared_address("far.test")
-        self.enforce(rule("bad", "deny", hosts=["bad.test"]), SITES)
+        self.enforce(rule("bad", "deny", hosts=["bad.test"]), SITES, rule("apart", "allow", hosts=["apart.example"]))
+        self.shared_address("apart.example")
 
         def explain(**question):
             return json.loads(self.api("POST", "/api/v1/policy/explain",
                                        {"source": CLIENT, "destination": address, "protocol": "tcp", "destination_port": ECHO} | question))
-        for name, is_shown, expected in ("good.test", True, True), ("bad.test", True, False), ("far.test", True, False), ("good.test", False, False):
+        for name, is_shown, expected in (("good.test", True, True), ("bad.test", True, False), ("far.test", True, True),
+                                         ("apart.example", True, False), ("good.test", False, False)):
             with self.subTest(name=name, is_shown=is_shown):
                 self.assertEqual(explain(hostname=name, shows_hostname=is_shown)["allowed"], expected)
                 with contextlib.suppress(OSError), contextlib.closing(self.dial(ECHO, address)) as connection:
@@ -193,7 +198,7 @@ class Evidence(ServiceTest):
                     self.assertEqual(bool(connection.recv(1)), expected)
                     continue
                 self.assertFalse(expected)
-        self.assertIn("no DNS answer", explain(hostname="far.test", shows_hostname=True)["why"])
+        self.assertIn("no DNS answer", explain(hostname="apart.example", shows_hostname=True)["why"])
         self.assertTrue(explain(destination=other, hostname="far.test")["allowed"])
         for bad in {"hostname": "*.test"}, {"hostname": 7}, {"shows_hostname": True}, {"hostname": "a.test", "destination": "b.test"}:
             self.assertRaisesRegex(AssertionError, "hostname: ", explain, **bad)

@@ -2,7 +2,7 @@
 import json
 
 from lab.appliance import eventually, main, rule
-from lab.hosts import CLIENT, FAR
+from lab.hosts import CLIENT, FAR, SERVER
 from lab.origins import CHUNK
 from lab.service import FAR6, NAME, OTHER_NAME, ServiceTest, document, intercept, request
 
@@ -66,15 +66,15 @@ class AccessLog(ServiceTest):
             policy = document(rule("ads", "deny", hosts=[f"{mode}.test"]), rule("web", "allow", hosts=[NAME], proto="tcp", dst_ports=[443]), mode=mode)
             policy["source_groups"][0] |= {"id": mode, "default_action": "deny"}
             self.appliance.apply(policy)
-            for host in (f"{mode}.test", FAR, NAME):
+            for host in (f"{mode}.test", SERVER, NAME):
                 self.curl(f"http://{host}/", "-x", "10.0.0.1:3128", address=None)
             self.record(f"dns_{kind}", hostname=f"{mode}.test", rule_name="ads")
             self.record(kind, group_name=mode, destination_address=FAR, hostname=NAME, hostname_source="observed", packets=1)
-            for wanted in {"sni": NAME, "fqdn": NAME}, {"sni": None}:
-                self.finding(finding_type="l4_deny", source_group=mode, dst_ip=FAR, audited=mode == "audit", count=1, **wanted)
+            for wanted in {"dst_ip": FAR, "sni": NAME, "fqdn": NAME}, {"dst_ip": SERVER, "fqdn": None}:
+                self.finding(finding_type="l4_deny", source_group=mode, audited=mode == "audit", count=1, **wanted)
             eventually(lambda mode=mode, kind=kind: self.appliance.ctl("history", "--group", mode, "--kind", "dns", "--verdict", kind), "the query")
         self.assertFalse([each for each in self.appliance.ctl("audit", "list")["items"] if each["sni"] == "enforce.test"])
-        self.assertIn(f"{FAR}-tcp-80", [each["id"] for each in self.appliance.ctl("policy", "suggest")["rules"]])
+        self.assertIn(f"{SERVER}-tcp-80", [each["id"] for each in self.appliance.ctl("policy", "suggest")["rules"]])
 
     def test_records_wait_for_a_restart_which_can_turn_queries_on(self):
         self.enforce(READ)

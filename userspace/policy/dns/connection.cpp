@@ -81,9 +81,17 @@ policy::IsGranted grants_for(const NameRules &rules, const std::optional<NameVer
 	std::vector<std::uint32_t> granted;
 	if (query)
 		add_grants(rules, *query, attempt, granted);
+	std::vector<std::uint32_t> of_others;
 	for (const std::string &name : attempt.other_names)
 		add_grants(rules, rules.evaluate(attempt.packet.source, name), {attempt.packet, name},
-			   granted);
+			   of_others);
+	if (query && attempt.is_unresolved) { // A rule admits each of its names at all of its addresses.
+		std::vector<std::uint32_t> of_name;
+		add_grants(rules, *query, {attempt.packet, attempt.name}, of_name);
+		std::erase_if(of_others,
+			      [&](std::uint32_t set) { return !std::ranges::contains(of_name, set); });
+	}
+	granted.insert(granted.end(), of_others.begin(), of_others.end());
 	if (query && tables.has_audit_rules && !attempt.hides_name)
 		for (const std::uint32_t value : tables.sets.find_hosts(tables.hosts, attempt.name))
 			if (const NameRule *rule = tables.rule_of(value); rule && rule->only_reports)
