@@ -38,6 +38,7 @@ export interface ApiSchemas {
 	ClientList?: ClientList;
 	ClientStep?: ClientStep;
 	ClientSummary?: ClientSummary;
+	ClientWorkload?: ClientWorkload;
 	ClusterAdminister?: ClusterAdminister;
 	ClusterInfo?: ClusterInfo;
 	ClusterInfoNode?: ClusterInfoNode;
@@ -476,7 +477,16 @@ export interface ClientSummary {
 	truncated: boolean;
 	timeline: ClientStep[];
 	destinations: ClientDestination[];
+	/**
+	 * the Kubernetes pods or nodes that had the address in the period, the latest first
+	 */
+	workloads: ClientWorkload[];
 	denials: ClientDestination[];
+}
+export interface ClientWorkload {
+	name: string;
+	first_ms: number;
+	last_ms: number;
 }
 export interface ClusterAdminister {
 	argument?: string | null;
@@ -976,6 +986,14 @@ export interface ExplainRequest {
 	 * an address, a hostname or a URL
 	 */
 	destination: string;
+	/**
+	 * for an address: the name under which the client reaches it
+	 */
+	hostname?: string;
+	/**
+	 * whether the connection has that name as its TLS server name or Host; by default only on ports 80 and 443
+	 */
+	shows_hostname?: boolean;
 	/**
 	 * for a URL; GET by default
 	 */
