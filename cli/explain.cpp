@@ -28,6 +28,11 @@ Result<> check(const Words &words)
 {
 	if (const auto from = parse_address(words.get("--from")); !from)
 		return fail(ErrorKind::invalid_argument, text("--from: ", from.error().what));
+	if (words.has("--hostname") && words.has("--server-name"))
+		return fail(ErrorKind::invalid_argument, "give either --hostname or --server-name");
+	for (const char *option : {"--hostname", "--server-name"})
+		if (words.has(option) && !parse_address(words.get("--to")))
+			return fail(ErrorKind::invalid_argument, text(option, ": --to must be an address"));
 	if (hosts::looks_like_url(words.get("--to")))
 		return check_request(words);
 	for (const char *option : {"--method", "--header"})
@@ -85,8 +90,13 @@ Json packet_question(const Words &words)
 Result<> explain(const Session &session)
 {
 	const Words &words = session.words;
-	const Json question =
+	Json question =
 		hosts::looks_like_url(words.get("--to")) ? request_question(words) : packet_question(words);
+	for (const char *option : {"--hostname", "--server-name"})
+		if (words.has(option))
+			question.set("hostname", words.get(option));
+	if (words.has("--server-name"))
+		question.set("shows_hostname", true);
 	return session.send("POST", "/api/v1/policy/explain", question, [&](const Json &answer) {
 		return render_explanation(question, answer, session.style);
 	});

@@ -200,6 +200,9 @@ class Evidence(ServiceTest):
                 self.assertFalse(expected)
         self.assertIn("no DNS answer", explain(hostname="apart.example", shows_hostname=True)["why"])
         self.assertTrue(explain(destination=other, hostname="far.test")["allowed"])
+        words = "explain", "--from", CLIENT, "--to", address, "--proto", "tcp", "--dport", ECHO
+        self.assertEqual([self.appliance.ctl(*words, option, "good.test")["allowed"] for option in ("--server-name", "--hostname")], [True, False])
+        self.assertIn("either", self.appliance.ctl_run(*words, "--hostname", "a.test", "--server-name", "a.test").stderr)
         for bad in {"hostname": "*.test"}, {"hostname": 7}, {"shows_hostname": True}, {"hostname": "a.test", "destination": "b.test"}:
             self.assertRaisesRegex(AssertionError, "hostname: ", explain, **bad)
 
