@@ -123,6 +123,7 @@ class Administration(ConsoleTest):
         browser.click("End all sessions", "label")
         self.submit("End", f"Also revoked the token {MARKUP}")
         self.assertEqual([self.appliance.answer_to(each["token"]) for each in (login, other, created)], ["401"] * 3)
+        self.assertIsNone(self.appliance.ctl("token", "list", "child")[0]["last_used_at"])
         self.assertEqual(self.api("GET", f"auth/affected-tokens?sub={path.partition('/')[2]}"), {"own": [], "created": []})
         self.assert_listed("Ended all sessions and tokens of robot")
 

@@ -94,19 +94,25 @@ Result<identity::Subject> Authenticator::authenticate(identity::Identity &identi
 	const std::string_view written = identity::presented_token(credentials).value_or("");
 	const std::string_view presented = config_.session_fabric.empty() ? "" : written;
 	const auto by_token = [&](const std::string &token) {
-		return or_of_peer(identity.authenticate({"Bearer " + token, std::nullopt}), token);
+		return or_of_peer(identity.authenticate({"Bearer " + token, std::nullopt}, admission()),
+				  token);
 	};
 	auto subject = owner_of(presented) ? token_of(presented).and_then(by_token)
 		       : owner_of(written, routed_mark)
 			       ? by_token(std::string(without_issuer(written)))
-			       : or_of_peer(identity.authenticate(credentials), presented);
+			       : or_of_peer(identity.authenticate(credentials, admission()), presented);
 	NW_TRY(subject ? admit(*subject) : Result<>());
 	return subject;
 }
 
 Result<identity::Subject> Authenticator::check_token(identity::Identity &identity, std::string_view token)
 {
-	return or_of_peer(identity.check_token(token), token);
+	return or_of_peer(identity.check_token(token, admission()), token);
+}
+
+identity::Identity::IsAdmitted Authenticator::admission() const
+{
+	return [this](const identity::Subject &subject) { return admit(subject).has_value(); };
 }
 
 Result<identity::Subject> Authenticator::or_of_peer(Result<identity::Subject> local, std::string_view token)

@@ -27,7 +27,7 @@ public:
 
 	[[nodiscard]] Result<identity::Subject> authenticate(identity::Identity &identity,
 							     const identity::Credentials &credentials);
-	// Verifies a token of this node or of a trusted member. It does not call admit().
+	// Verifies a token of this node or of a trusted member. The caller must still call admit().
 	[[nodiscard]] Result<identity::Subject> check_token(identity::Identity &identity,
 							    std::string_view token);
 	// Fails with unauthenticated if an event has revoked the token or disabled its user.
@@ -49,6 +49,7 @@ public:
 	}
 
 private:
+	[[nodiscard]] identity::Identity::IsAdmitted admission() const;
 	[[nodiscard]] Result<identity::Subject> or_of_peer(Result<identity::Subject> local,
 							   std::string_view token);
 	[[nodiscard]] std::vector<fabric::NodeId> members_with_own_keys() const;

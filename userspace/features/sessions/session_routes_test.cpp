@@ -175,3 +175,20 @@ TEST_CASE_FIXTURE(Session, "a user who was disabled by a clock a year ahead can 
 	CHECK(log_in(old_token).status == 401);
 	CHECK(log_in(mint()).status == 200);
 }
+
+TEST_CASE_FIXTURE(Session, "a token that an event has revoked does not count as used")
+{
+	log.add_kind(neuwerk::daemon::token_kind);
+	state::Session session(*store, "test");
+	const auto account = identity->create_account({"ci", {}, identity::Role::admin}, session).value();
+	const auto revoked = identity->mint_token(account.id, {}, session).value(),
+		   valid = identity->mint_token(account.id, {}, session).value();
+	log.merge({"token.revoked", revoked.meta.id, 0, now_ms});
+	CHECK(log_in(revoked.token).status == 401);
+	CHECK_FALSE(authenticator.authenticate(*identity, {"Bearer " + revoked.token, std::nullopt}));
+	CHECK(log_in(valid.token).status == 200);
+	REQUIRE(session.write({state::put("test/fence", "")})); // The uses are written before this.
+	const auto tokens = identity->tokens(account.id).value();
+	CHECK_FALSE(tokens.at(0).last_used_at);
+	CHECK(tokens.at(1).last_used_at);
+}

@@ -115,7 +115,7 @@ Result<std::unique_ptr<Identity>> Identity::open(state::Store &store, crypto::Se
 	return std::unique_ptr<Identity>(new Identity(std::move(state)));
 }
 
-Result<Subject> Identity::authenticate(const Credentials &credentials)
+Result<Subject> Identity::authenticate(const Credentials &credentials, const IsAdmitted &is_admitted)
 {
 	const auto token = presented_token(credentials);
 	if (!token)
@@ -125,22 +125,24 @@ Result<Subject> Identity::authenticate(const Credentials &credentials)
 		return fail(ErrorKind::unauthenticated, verified.error().what, ErrorCause::unusable_keyset);
 	if (!verified)
 		return std::unexpected(verified.error());
-	state_->verifier.note_use(**verified);
 	const Claims &claims = (*verified)->claims;
-	return Subject{
+	Subject subject{
 		claims.subject,  claims.service_account, claims.expires_s,     (*verified)->effective_roles,
 		claims.token_id, claims.issued_s,        (*verified)->creators};
+	state_->verifier.note_use(**verified, [&] { return !is_admitted || is_admitted(subject); });
+	return subject;
 }
 
-Result<Subject> Identity::check_token(std::string_view token)
+Result<Subject> Identity::check_token(std::string_view token, const IsAdmitted &is_admitted)
 {
 	const auto verified = state_->verifier.verify(token);
 	if (!verified)
 		return std::unexpected(verified.error());
-	state_->verifier.note_use(**verified);
 	const Claims &claims = (*verified)->claims;
-	return Subject{claims.subject,  claims.service_account, claims.expires_s,     claims.roles,
-		       claims.token_id, claims.issued_s,        (*verified)->creators};
+	Subject subject{claims.subject,  claims.service_account, claims.expires_s,     claims.roles,
+			claims.token_id, claims.issued_s,        (*verified)->creators};
+	state_->verifier.note_use(**verified, [&] { return !is_admitted || is_admitted(subject); });
+	return subject;
 }
 
 Result<std::vector<KeyInfo>> Identity::keys() const

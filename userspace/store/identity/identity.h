@@ -113,12 +113,16 @@ public:
 	open(state::Store &store, crypto::SealingKey sealing, WallClock now_ms);
 	~Identity();
 
+	// Returns false if the caller will refuse this valid token, so that it does not count as used.
+	using IsAdmitted = std::function<bool(const Subject &)>;
+
 	// Every error is unauthenticated, with the messages and the order of spec/http-api §3.2. A token that
 	// was verified before costs microseconds, until something under auth/ changes.
-	[[nodiscard]] Result<Subject> authenticate(const Credentials &credentials);
+	[[nodiscard]] Result<Subject> authenticate(const Credentials &credentials,
+						   const IsAdmitted &is_admitted = {});
 	// The token of POST /auth/token-login; `roles` echoes the claim. Errors that are not unauthenticated:
 	// the key set cannot be read.
-	[[nodiscard]] Result<Subject> check_token(std::string_view token);
+	[[nodiscard]] Result<Subject> check_token(std::string_view token, const IsAdmitted &is_admitted = {});
 
 	[[nodiscard]] Result<std::vector<KeyInfo>> keys() const;
 	[[nodiscard]] Result<KeyInfo> rotate_key(state::Session &session);

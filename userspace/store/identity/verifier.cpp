@@ -142,13 +142,15 @@ Result<> Verifier::check_service_account(Verified &verified) const
 	return {};
 }
 
-void Verifier::note_use(const Verified &verified)
+void Verifier::note_use(const Verified &verified, const std::function<bool()> &is_admitted)
 {
 	if (!verified.claims.service_account)
 		return;
 	const std::int64_t now_s = now_ms_() / 1000;
 	std::int64_t noted_s = verified.noted_use_s.load();
 	if (noted_s != 0 && now_s - noted_s < use_refresh_s)
+		return;
+	if (is_admitted && !is_admitted())
 		return;
 	if (verified.noted_use_s.compare_exchange_strong(noted_s, now_s)) // one of many requests at once
 		book_.note_use(verified.claims.token_id, now_s);

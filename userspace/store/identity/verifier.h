@@ -20,8 +20,8 @@ public:
 	// The errors and their order are those of spec/http-api §3.2; unauthenticated, or what load_keyset
 	// says.
 	[[nodiscard]] Result<VerifiedPtr> verify(std::string_view text);
-	// Refreshes last_used_at of a service account's token, where it is due.
-	void note_use(const Verified &verified);
+	// Refreshes last_used_at of a service account's token, where it is due and the token is admitted.
+	void note_use(const Verified &verified, const std::function<bool()> &is_admitted = {});
 
 private:
 	[[nodiscard]] Result<VerifiedPtr> verify_anew(std::string_view text, std::int64_t now_s);
