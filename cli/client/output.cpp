@@ -1,7 +1,6 @@
 // Formats responses as tables, JSON and YAML.
 #include "client/output.h"
 
-#include "base/printable.h"
 #include "base/yaml/quoting.h"
 
 #include <algorithm>
@@ -44,21 +43,13 @@ std::string yaml_key(const std::string &key)
 	return is_word ? key : yaml::double_quoted(key);
 }
 
-// JSON leaves characters unescaped that YAML forbids or folds.
-std::string yaml_scalar(const Json &value)
-{
-	const std::string json = value.compact();
-	const bool is_number = json[0] == '-' || std::isdigit(static_cast<unsigned char>(json[0]));
-	return is_number ? yaml::number(json) : printable(json);
-}
-
 // Only the structure uses block style. The first line continues at the end of `out`.
 void write_yaml(std::string &out, const Json &value, std::size_t depth)
 {
 	const std::string indent(2 * depth, ' ');
 	const auto write_child = [&](const Json &child, const char *before_structure) {
 		if (is_plain(child)) {
-			out += ' ' + yaml_scalar(child) + '\n';
+			out += ' ' + yaml::from_json(child.compact()) + '\n';
 			return;
 		}
 		out += before_structure;
@@ -77,7 +68,7 @@ void write_yaml(std::string &out, const Json &value, std::size_t depth)
 		lead = indent;
 	}
 	if (is_plain(value))
-		out += yaml_scalar(value) + '\n';
+		out += yaml::from_json(value.compact()) + '\n';
 }
 
 // A cell without its colour.

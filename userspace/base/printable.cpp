@@ -19,7 +19,6 @@ constexpr std::pair<char32_t, char32_t> control_ranges[] = {
 	{0x2028, 0x202e}, // line and paragraph separators, embeddings and overrides
 	{0x2066, 0x206f}, // isolates and deprecated format characters
 	{0xfeff, 0xfeff}, // byte-order mark
-	{0xfffe, 0xffff}, // noncharacters, which YAML forbids
 };
 
 bool is_control(char32_t code)

@@ -5,6 +5,8 @@
 #include "base/spelling.h"
 #include "base/text.h"
 
+#include <boost/algorithm/string/replace.hpp>
+
 #include <algorithm>
 
 namespace neuwerk::yaml {
@@ -22,6 +24,25 @@ bool is_number_or_date_of_1_1(std::string_view word)
 	       (is_date || word.contains('_') || word.starts_with("0b"));
 }
 
+// YAML 1.1 reads 1e3 as text.
+std::string with_full_exponent(std::string number)
+{
+	const std::size_t exponent = number.find_first_of("eE");
+	if (exponent == std::string::npos)
+		return number;
+	if (number[exponent + 1] != '-' && number[exponent + 1] != '+')
+		number.insert(exponent + 1, "+");
+	return number.contains('.') ? number : number.insert(exponent, ".0");
+}
+
+// YAML allows U+FFFE and U+FFFF only as escapes.
+std::string without_noncharacters(std::string quoted)
+{
+	boost::replace_all(quoted, "\xef\xbf\xbe", "\\ufffe");
+	boost::replace_all(quoted, "\xef\xbf\xbf", "\\uffff");
+	return quoted;
+}
+
 } // namespace
 
 bool is_plain_word(std::string_view text)
@@ -35,7 +56,7 @@ bool is_plain_word(std::string_view text)
 
 std::string double_quoted(std::string_view text)
 {
-	return '"' + printable(text, Escape::controls_and_quotes) + '"';
+	return without_noncharacters('"' + printable(text, Escape::controls_and_quotes) + '"');
 }
 
 std::string with_colon(std::string_view key, std::size_t indent)
@@ -44,14 +65,10 @@ std::string with_colon(std::string_view key, std::size_t indent)
 						     : text("? ", key, '\n', std::string(indent, ' '), ':');
 }
 
-std::string number(std::string json)
+std::string from_json(std::string_view scalar)
 {
-	const std::size_t exponent = json.find_first_of("eE");
-	if (exponent == std::string::npos)
-		return json;
-	if (json[exponent + 1] != '-' && json[exponent + 1] != '+')
-		json.insert(exponent + 1, "+");
-	return json.contains('.') ? json : json.insert(exponent, ".0");
+	const bool is_number = scalar[0] == '-' || (scalar[0] >= '0' && scalar[0] <= '9');
+	return is_number ? with_full_exponent(std::string(scalar)) : without_noncharacters(printable(scalar));
 }
 
 } // namespace neuwerk::yaml

@@ -16,7 +16,7 @@ namespace neuwerk::yaml {
 // Adds the colon to the written key of a block mapping. A long key takes two lines.
 [[nodiscard]] std::string with_colon(std::string_view key, std::size_t indent);
 
-// Turns a number of JSON into one of both YAML versions. YAML 1.1 reads 1e3 as text.
-[[nodiscard]] std::string number(std::string json);
+// Rewrites a scalar of JSON so that it means the same in both versions of YAML.
+[[nodiscard]] std::string from_json(std::string_view scalar);
 
 } // namespace neuwerk::yaml

@@ -213,7 +213,7 @@ void append_yaml(const Node &node, std::size_t indent, std::string &out)
 		if (node.kind() == Node::Kind::text)
 			out += yaml_text(node.text());
 		else if (node.kind() == Node::Kind::real)
-			out += yaml::number(write_json(node, Layout::compact));
+			out += yaml::from_json(write_json(node, Layout::compact));
 		else
 			out += node.kind() == Node::Kind::null ? "~" : write_json(node, Layout::compact);
 		out += '\n';
