@@ -23,7 +23,7 @@ WARNS = [f"auth token revoke {ID}", f"auth session end-all {NAME}", f"fabric emi
          f"history --rule {NAME}", f"history --rule clients/{NAME}", f"audit list --group {NAME}", f"threat list --group {NAME}",
          f"threat list --feed {NAME}", f"sso provider delete {ID}"]
 FAILS = [f"auth key retire {NAME}", f"auth session end {ID}", f"context use {NAME}", f"context remove {NAME}", f"secret delete {NAME}",
-         *(f"feed {verb} {NAME}" for verb in ("show", "refresh", "approve", "delete")), "policy rollback 77",
+         *(f"feed {verb} {NAME}" for verb in ("show", "refresh", "approve", "delete")), f"feed edit {NAME} --threat high", "policy rollback 77",
          *(f"policy rule {verb} {names}" for verb in ("get", "delete") for names in (f"{NAME} all", f"clients {NAME}")),
          f"policy rule set {NAME} all -", f"policy rule set clients new --before {NAME} -", f"policy rule list --group {NAME}",
          f"policy presets {NAME}", f"policy suggest --group {NAME}", f"policy suggest --only clients/{NAME}", f"flow list --rule {NAME}",
