@@ -85,7 +85,7 @@ bool TreeBuilder::finish_members(const Open &object)
 	std::size_t written_end = pending_.size();
 	if (object.merge_key) {
 		const auto entry = pending_.begin() + static_cast<std::ptrdiff_t>(*object.merge_key);
-		const Node merged = entry[1];
+		const Node merged = std::move(entry[1]);
 		pending_.erase(entry, entry + 2);
 		written_end -= 2;
 		for (const Node &source :
