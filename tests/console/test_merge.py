@@ -42,6 +42,12 @@ class Merge(ConsoleTest):
         self.browser.see(f"Revision {pending['revision']} awaits confirmation")
         return pending
 
+    def propose(self):
+        self.appliance.apply(BASE)
+        self.browser.go(f"/explain?from={CLIENT}&to=192.0.2.9&port=8443", "default policy")
+        self.browser.click("Propose a rule")
+        self.browser.see("gain access to 192.0.2.9")
+
     def apply(self):
         self.browser.fill(confirm="")
         self.browser.click("Apply")
@@ -74,10 +80,7 @@ class Merge(ConsoleTest):
 
     def test_a_proposal_merges_with_a_revision_that_follows_it(self):
         browser = self.browser
-        self.appliance.apply(BASE)
-        browser.go(f"/explain?from={CLIENT}&to=192.0.2.9&port=8443", "default policy")
-        browser.click("Propose a rule")
-        browser.see("gain access to 192.0.2.9")
+        self.propose()
         self.appliance.apply(BASE.replace(SOURCE_CODE, BLOCK + SOURCE_CODE))
         browser.click("Review again")
         browser.see("merged with revision")
@@ -103,10 +106,7 @@ class Merge(ConsoleTest):
 
     def test_the_consent_outlasts_a_visit_to_the_editor(self):
         browser = self.browser
-        self.appliance.apply(BASE)
-        browser.go(f"/explain?from={CLIENT}&to=192.0.2.9&port=8443", "default policy")
-        browser.click("Propose a rule")
-        browser.see("gain access to 192.0.2.9")
+        self.propose()
         self.appliance.apply(BASE + "  - {id: last, mode: enforce, sources: {cidrs: [10.0.0.0/8]}, rules: [{id: stop, action: deny, match: {dst_ips: [192.0.2.9]}}]}\n")
         browser.click("Review again")
         browser.see("opens traffic that one side has closed")

@@ -24,7 +24,7 @@ const TONES = {
 
 async function passes(row: Row, client: string, signal: AbortSignal) {
 	if (row.address) {
-		// Only a URL with an address stands for TLS without a server name.
+		// Only a URL with an address describes TLS without a server name.
 		const request = row.reason === NO_SERVER_NAME ? { method: "GET", path: "/" } : row.request;
 		const answer = await explain(connectionOf({ ...row, request }, client), signal);
 		const { needs_certificate, needs_response } = answer.inspection ?? {};

@@ -29,10 +29,9 @@ const NoClients = ({ search }: { search: string }) => (
 function ClientList() {
 	const clients = useGet<Listing>("clients", 15_000);
 	const search = useParameter("q").trim().toLowerCase();
+	const isInRange = isRange(search) && isInNetwork(search);
 	const matches = ({ address, label, workload, group }: ListedClient) =>
-		isRange(search)
-			? isInNetwork(search)(address)
-			: `${address} ${label} ${workload} ${group}`.toLowerCase().includes(search);
+		isInRange ? isInRange(address) : `${address} ${label} ${workload} ${group}`.toLowerCase().includes(search);
 	return (
 		<Page title="Clients" note="These machines were active most recently.">
 			<div class="row">
