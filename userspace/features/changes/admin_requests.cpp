@@ -95,7 +95,7 @@ void watch_admin_requests(api::Routes &routes, api::ServerOptions &options,
 				return response;
 			if (!is_login && response.status < 400)
 				object.after = small_object(response.body);
-			if (object.before.is_object())
+			if (object.before.is_object() && object.after.is_object())
 				object.replaced_secrets = secret_fields_in(call.request.body);
 			report(describe_request(is_login, summary, call.request,
 						is_login ? subject_of_login(response, authenticate)
