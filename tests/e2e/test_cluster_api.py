@@ -60,9 +60,11 @@ class AnyNode(ClusterTest):
     def test_error_codes_and_warnings_are_the_same_on_every_node(self):
         for node in self.nodes:
             for side in ("from", "to"):
-                sides = {"from": ALLOW_ALL, "to": ALLOW_ALL, side: {"default_policy": "perhaps"}}
-                status, _, headers = node.api("POST", "/api/v1/policy/diff", sides)
-                self.assertEqual((status, headers["x-neuwerk-error"]), (400, f"invalid_{side}_policy"))
+                for invalid, cause in (({"default_policy": "perhaps"}, "perhaps"), ([ALLOW_ALL], "or a revision, not a list")):
+                    sides = {"from": ALLOW_ALL, "to": ALLOW_ALL, side: invalid}
+                    status, answer, headers = node.api("POST", "/api/v1/policy/diff", sides)
+                    self.assertEqual((status, headers["x-neuwerk-error"]), (400, f"invalid_{side}_policy"))
+                    self.assertIn(cause, str(answer))
             _, _, headers = node.api("PUT", "/api/v1/policy", ALLOW_ALL | {"sets": [{"id": "vacant"}]})
             self.assertIn("set 'vacant' is empty", headers["X-Neuwerk-Warning"])
             self.assertIn("no group or rule uses set 'vacant'", headers["X-Neuwerk-Warning"])

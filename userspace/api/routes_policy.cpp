@@ -3,6 +3,7 @@
 #include "api/handling/handling.h"
 #include "api/policy_exchange.h"
 #include "api/remembered_answers.h"
+#include "base/error_cause.h"
 #include "base/json_fields.h"
 #include "base/printable.h"
 #include "base/address.h"
@@ -233,6 +234,10 @@ Result<std::string> side_of(Services &services, const Body &body, std::string_vi
 		return current_document(services);
 	if (const auto revision = parse_number(*written, any_revision))
 		return document_at(services, *revision);
+	if (written->starts_with('[')) // The slower reader of YAML would get it, and refuse it at its end.
+		return fail(ErrorKind::invalid_argument,
+			    text(key, ": expected a policy, its text or a revision, not a list"),
+			    key == "from" ? ErrorCause::invalid_from_policy : ErrorCause::invalid_to_policy);
 	auto document = NW_TRY(written->starts_with('"') ? body.text(key) : std::move(*written));
 	return services.policies.with_defaults(std::move(document));
 }
