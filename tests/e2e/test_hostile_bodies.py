@@ -13,15 +13,17 @@ import os
 import re
 import secrets
 import socket
+import statistics
 import time
 from pathlib import Path
 
-from hostile_bodies import COSTLY, COSTLY_POLICIES, JSON, NESTED, list_in_field
+import yaml
+from hostile_bodies import COSTLY, COSTLY_POLICIES, JSON, NESTED, YAML_NODE_LIMIT, list_in_field
 from lab.appliance import BINARIES, Appliance, LiveTest, eventually, main, measured, policy_of, rule
 
-# The budget is for the release. The other presets optimise less, and run beside other tests on machines of any speed.
-CPU_LIMIT_S = 2 if BINARIES.parent.name == "release" else 10
-# A busy host can double the CPU time of a virtual machine for a while. The cost of a body shows in every measurement.
+# The budget is a multiple of parser_cpu_s(). The other presets optimise less than the release.
+CPU_LIMIT_RATIO = 3 if BINARIES.parent.name == "release" else 15
+# A busy host can halve the speed of a virtual machine between two measurements. The cost of a body shows in all of them.
 MEASUREMENT_COUNT = 3
 MEMORY_LIMIT_MIB = 512
 KEPT_LIMIT_MIB = 64
@@ -43,6 +45,13 @@ OBJECTS = {
 @functools.lru_cache(maxsize=4)
 def body_of(make, size):
     return make(size)
+
+
+def parser_cpu_s():
+    """The CPU time in which libyaml alone reads a flat list of the largest length, at the machine's current speed."""
+    parser, begin = yaml.CSafeLoader(b"[" + b"0," * YAML_NODE_LIMIT + b"]"), time.thread_time()
+    parser.raw_parse()
+    return time.thread_time() - begin
 
 
 class HostileBodies(LiveTest):
@@ -141,16 +150,21 @@ class HostileBodies(LiveTest):
             self.assertLess(peak_mib, MEMORY_LIMIT_MIB)
         return {"CPU s": cpu_s, "wall s": wall_s, "peak MiB": peak_mib, "what": what}
 
+    def exceeds_budget(self, request):
+        """Measures the parser right before and after the request."""
+        before_s, cost, after_s = parser_cpu_s(), self.cost_of(*request), parser_cpu_s()
+        ratio = cost["CPU s"] / statistics.mean((before_s, after_s))
+        measured(f"{ratio:.2f} times the parser's CPU time: {cost['what']}")
+        return ratio >= CPU_LIMIT_RATIO
+
     def test_every_route_refuses_hostile_bodies_within_the_budget(self):
         before_mib, revision = self.memory_mib("VmRSS"), self.appliance.ctl("policy", "history")
         requests = self.requests()
-        costs = [self.cost_of(*request) for request in requests]
-        for _ in range(MEASUREMENT_COUNT - 1):
-            for position, cost in enumerate(costs):
-                if cost["CPU s"] >= CPU_LIMIT_S:
-                    measured(f"{cost['CPU s']:.2f} s of CPU, so once more: {cost['what']}")
-                    costs[position] = self.cost_of(*requests[position])
-        self.assertEqual([cost for cost in costs if cost["CPU s"] >= CPU_LIMIT_S], [])
+        before_s, costs, after_s = parser_cpu_s(), [self.cost_of(*request) for request in requests], parser_cpu_s()
+        measured(f"the parser alone took {before_s:.2f} and {after_s:.2f} s of CPU")
+        for request, cost in zip(requests, costs, strict=True):
+            if cost["CPU s"] >= CPU_LIMIT_RATIO * min(before_s, after_s):
+                self.assertFalse(all(self.exceeds_budget(request) for _ in range(MEASUREMENT_COUNT)), cost["what"])
         for unit in ("CPU s", "wall s", "peak MiB"):
             worst = max(costs, key=lambda cost, unit=unit: cost[unit])
             measured(f"most {unit}: {worst[unit]:.2f}, {worst['what']}")
