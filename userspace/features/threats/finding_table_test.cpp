@@ -47,6 +47,26 @@ TEST_CASE("sightings of one indicator become one finding with a bounded list of 
 	CHECK(finding.at("sample_src_ips").as_array().size() == FindingTable::sample_limit_count);
 }
 
+TEST_CASE("a finding of format 1 with audited and reached is written and read as it was stored")
+{
+	const boost::json::array stored = boost::json::parse(R"([{"indicator": "bad.example",
+		"indicator_type": "hostname", "observation_layer": "dns", "match_source": "backfill",
+		"source_group": "apps", "first_seen": 7, "last_seen": 7, "count": 1, "severity": "high",
+		"enrichment_status": "not_requested", "audited": true, "reached": true, "audit_links": ["key"],
+		"feed_hits": [{"feed": "intel", "severity": "high", "entry": "entry", "tags": []}],
+		"sample_node_ids": ["node"], "sample_src_ips": ["10.0.0.2"], "sample_workloads": []}])")
+						  .as_array();
+	Sighting sighting = query_for("bad.example", "high", 7);
+	sighting.audit_link = "key";
+	FindingTable restored, written;
+	restored.restore(stored);
+	restored.add(sighting, "node");
+	CHECK(restored.items() == stored);
+	sighting.is_audited = sighting.is_reached = true;
+	written.add(sighting, "node");
+	CHECK(written.items() == stored);
+}
+
 TEST_CASE("a flood of minor findings does not displace a critical one")
 {
 	FindingTable table;

@@ -249,6 +249,18 @@ TEST_CASE_FIXTURE(HistoryNode, "a client and its destination were last seen with
 	CHECK(summary.finish().at("destinations").at(0).at("last_ms") == start_ms + 40'000);
 }
 
+TEST_CASE_FIXTURE(HistoryNode, "format 1 keeps the source of a name and the duration in the column protocol")
+{
+	visit(quiet, "a.test");
+	REQUIRE(records(quiet).size() == 1);
+	auto file = storage::Database::open({.path = folder / "history.db"}).value();
+	REQUIRE(file.execute("UPDATE records SET protocol = 2621440518"));
+	const Record stored = records(quiet).at(0);
+	CHECK(stored.protocol == 6);
+	CHECK(stored.hostname_source == NameSource::client_lookup);
+	CHECK(stored.span_ms == 40'000);
+}
+
 TEST_CASE_FIXTURE(HistoryNode, "two pods that had one address in the same minute have their own records")
 {
 	for (const char *pod : {"ci/first", "ci/second"})
