@@ -8,6 +8,7 @@ from lab.cluster import PATIENCE_S, Cluster, Node
 from lab.dns_proxy import reaches
 from lab.fabric_daemons import fabric
 from lab.hosts import FAR, TcpServer, answer_lines
+from lab.surroundings import Surroundings
 
 POLICY = policy_of(rule("web", "allow", proto="tcp", dst_ports=[80]))
 DIFFERENCE = 'dns.upstreams is ["198.51.100.10:53"] here, but ["198.51.100.53:53"] on gate3'
@@ -89,6 +90,17 @@ class Agreement(unittest.TestCase):
         self.check_what_remains()
         refused = self.first.ctl_run("cluster", "members", "remove", self.second.identity("uuid"))
         self.assertIn("the history of gate2 leaves the cluster with it", refused.stderr)
+        self.check_age_limit(self.second)
+
+    def check_age_limit(self, node):
+        """Records that are older than history.max_age_days are not missing."""
+        node.stop()
+        node.gate = Surroundings(node.gate.namespace)
+        node.config["history"] = {"max_age_days": 1}
+        node.start()
+        self.await_words(node, "was removed", "history", "--since", "7d")
+        node.gate.turn_clock(2 * 86_400)
+        self.assertNotIn("was removed", node.ctl_run("history", "--since", "7d", check=True).stderr)
 
     def check_blocks(self):
         node = self.second

@@ -6,6 +6,7 @@ import signal
 import socket
 import subprocess
 import time
+import unittest
 
 from lab import dns_proxy
 from lab.appliance import BINARIES, Appliance, Process, eventually, main, measured
@@ -38,6 +39,21 @@ class FirstPackets(NamesTest):
                 self.assertEqual(clients.communicate()[0].split(), [str(count), "0", "0"], self.appliance.ctl("counters"))
         self.assertEqual(self.appliance.count("denied_by_default"), 0)
         measured(f"{10 * count} rounds in {time.monotonic() - begin:.0f} s and under {swaps} further policies, no first packet lost")
+
+
+@unittest.skipUnless(SOAK, "takes more than a minute: scripts/test soak-dns")
+class NoRefresh(NamesTest):
+    @classmethod
+    def make(cls) -> Appliance:
+        return with_proxy("no-refresh", grant_refresh_secs=0, grant_idle_secs=2, grant_sweep_secs=1, dataplane={"timeouts": {"tcp_closing_secs": 1}})
+
+    def test_grant_refresh_secs_0_lets_a_used_grant_end_although_its_name_resolves(self) -> None:
+        address = self.learn("used.allowed")
+        with self.appliance.client.connect((address, WEB)):
+            eventually(lambda: self.appliance.ctl("dns", "grants", "used.allowed")[0]["in_use"], "in use")
+        eventually(lambda: not self.appliance.ctl("dns", "grants", "used.allowed"), "the grant ends", 90)
+        self.assert_shut(address)
+        self.assertEqual([name for _, name in self.upstream.asked].count("used.allowed"), 1)
 
 
 class Restarts(NamesTest):

@@ -72,6 +72,16 @@ class Zone(ClusterTest):
         self.assertTrue(reaches(failing.client, self.look_up(), patience_s=FIRST_SYN_S))
         self.assertFalse(reaches(failing.client, dns_proxy.fresh_address(), patience_s=dns_proxy.SHUT_S))
         self.assertEqual((members(asked, "awaited"), members(asked, "slow")), (2, 0))
+        self.check_grant_wait_ms_0(asked, other)
+
+    def check_grant_wait_ms_0(self, asked, other):
+        asked.stop()
+        asked.config["dns"]["grant_wait_ms"] = 0
+        asked.start()
+        await_whole(self.nodes)
+        address = self.look_up()
+        eventually(lambda: reaches(other.client, address, patience_s=FIRST_SYN_S), "the grant arrives after the answer")
+        self.assertEqual(metric(asked, "dns_grant_waits_total"), 0)
 
 
 if __name__ == "__main__":

@@ -42,6 +42,7 @@ class Kubernetes(SetsTest):
         made = with_proxy("pods", dataplane={"ipv6": True, "flow_lines": 1 << 17})
         made.config["policy"]["internal_cidr"] = ["10.0.0.0/8", "2001:db8:1::/48"]
         made.config["runtime"] = {"kubernetes": {"stale_grace_secs": GRACE_S}}
+        made.config["log_export"] = {"outputs": [{"type": "file", "path": str(made.directory / "denials.jsonl"), "records": ["denials"]}]}
         return made
 
     @classmethod
@@ -124,6 +125,27 @@ class Kubernetes(SetsTest):
         for address in (first, last):
             self.await_member(address, False)
         self.assertFalse(pings(self.appliance.client, FAR6))
+
+    def test_records_name_the_pod_that_had_the_address_at_the_time(self) -> None:
+        address = self.begin("turns")
+        self.enforce(selecting("turns", rule("mail", "deny", dst_ports=[25, 587])))
+        self.assertFalse(reaches(self.appliance.client, FAR, 25, address, SHUT_S))
+        self.server.delete_pod("turns/first")
+        self.await_member(address, False)
+        self.server.add_pod("turns/second", address)
+        self.await_member(address)
+        self.assertFalse(reaches(self.appliance.client, FAR, 587, address, SHUT_S))
+        expected = {(25, "turns/first"), (587, "turns/second")}
+
+        def stored() -> set[tuple[int, str]]:
+            return {(each["port"], each["workload"]) for each in self.appliance.ctl("history", "--client", address) if each["rule"] == "mail"}
+
+        def exported() -> set[tuple[int, str]]:
+            records = map(json.loads, (self.appliance.directory / "denials.jsonl").read_text().splitlines())
+            return {(each["destination_port"], each["workload"]) for each in records if each.get("source_address") == address and each.get("rule_name") == "mail"}
+        for found in (stored, exported):
+            eventually(lambda found=found: len(found()) >= len(expected), f"both denials are {found.__name__}")
+            self.assertEqual(found(), expected)
 
     def test_a_mistyped_namespace_gets_a_warning(self) -> None:
         done = self.appliance.ctl_run("policy", "apply", "-", input=json.dumps({"source_groups": [selecting("shpo")]}))
