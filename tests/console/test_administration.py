@@ -95,6 +95,7 @@ class Administration(ConsoleTest):
         browser.row(MARKUP, "suspended")
         self.inspect("tokens-suspended")
         self.act("second", "Revoke")
+        self.inspect("token-revoke")
         self.submit("Revoke")
         browser.row("second", "revoked")
         browser.click("Close")
@@ -116,6 +117,7 @@ class Administration(ConsoleTest):
         browser.go("/accounts")
         self.act("robot", "Disable")
         browser.see("This revokes 2 tokens: console, pipeline.", f"{MARKUP} of child")
+        self.inspect("account-disable")
         browser.click("Cancel")
         self.act("robot", "End")
         browser.see("This revokes the token console,", "the account's 2 tokens: console, pipeline.", f"{MARKUP} of child")
@@ -157,6 +159,7 @@ class Administration(ConsoleTest):
         browser.fill(client_secret="mine")
         self.api("PUT", path, {"client_secret": "their secret"})
         self.submit("Save", f"{CONFLICT} (Client secret)")
+        self.inspect("provider-conflict")
         self.api("DELETE", path)
         self.assert_listed("Changed the SSO provider corp: client_id from a to mine", "Changed the SSO provider corp: client_secret set again",
                            "Removed the SSO provider corp")

@@ -105,11 +105,13 @@ class FailoverPair(unittest.TestCase):
             browser.click("Show settings")
             browser.see(outcome)
         browser.see("10.0.0.253:9460", "<secrets.pair>")
+        browser.inspect("add-member")
         browser.go("/operations")
         browser.click("Start the capture")
         browser.see("so far")
         pair.first.stop()
         browser.see("The capture ended early")
+        browser.inspect("capture-ended")
         self.assertEqual(browser.errors(), [])
 
 

@@ -59,6 +59,7 @@ class Interception(ServiceTest):
         browser.row("active", "CN=interception", self.ca.fingerprint())
         self.confirm("Generate the next CA", "Generate")
         browser.row("next", "Neuwerk DPI Root CA")
+        browser.see("warns the interception CA expires at")
         browser.inspect("interception-rotation")
         self.assertEqual(self.appliance.ctl("intercept-ca", "export")["pem"].count("BEGIN CERTIFICATE"), 2)
         download = browser.download("Download the next CA", "neuwerk-ca-*.crt").decode()

@@ -117,6 +117,7 @@ class Merge(ConsoleTest):
         browser.click("Review changes")
         browser.see("Roll back unless confirmed")
         self.assertFalse(browser.evaluate("document.querySelector('dialog form').checkValidity()"))
+        browser.see("Group 'ci-runners' has no default_action")
         browser.inspect("merge-earlier-consent")
         browser.click("Open the traffic that one side has closed", "label")
         self.assertIn("192.0.2.9", self.apply())

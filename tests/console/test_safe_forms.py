@@ -149,6 +149,7 @@ class SafeForms(ServiceTest):
         browser.inspect("review-interception")
         self.apply(None)
         browser.go(f"/explain?from={CLIENT}&to=https://{NAME}/", "Dropped", "no valid interception CA")
+        self.assertNotIn("The proxy decides", browser.text())
         browser.inspect("explain-no-ca")
         self.install_ca()
         eventually(lambda: self.readiness()["ok"] and self.proxy_pid(), "the proxy runs", TIMEOUT_S)

@@ -95,7 +95,7 @@ function Details({ answer }: { answer: PacketExplanation }) {
 					</p>
 				),
 				Verdict: !answer.allowed && verdict && verdict !== "no_address" && <code>{verdict}</code>,
-				Inspection: answer.inspection && inspectionText(answer.inspection),
+				Inspection: verdict !== "dropped_no_proxy" && answer.inspection && inspectionText(answer.inspection),
 				Block: block && (
 					<p>
 						<a href="/blocks">{block.network}</a> ends <Time at={block.until} />. {block.reason}

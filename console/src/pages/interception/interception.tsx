@@ -10,6 +10,7 @@ import { ObjectButton } from "../../ui/dialog";
 import { Badge, Card, Page, Properties, Time } from "../../ui/layout";
 import { Empty, Loaded, Notice, Warnings } from "../../ui/states";
 import { Table } from "../../ui/table";
+import { CheckState } from "../overview/readiness";
 import { AddCa, CA_PATH } from "./add_ca";
 
 const REFRESH_MS = 5000;
@@ -145,16 +146,7 @@ const planeState = ({ checks }: NodeStatus) => (
 		entries={Object.fromEntries(
 			Object.entries(CHECKS).map(([name, label]) => {
 				const check = checks.find((each) => each.name === name);
-				return [
-					label,
-					check ? (
-						<>
-							<Badge tone={check.ok ? "good" : "bad"}>{check.ok ? "ok" : "fails"}</Badge> {check.detail}
-						</>
-					) : (
-						"none"
-					),
-				];
+				return [label, check ? <CheckState {...check} /> : "none"];
 			}),
 		)}
 	/>

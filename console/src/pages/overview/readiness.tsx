@@ -2,9 +2,17 @@
 import type { NodeStatus } from "../../lib/api_types";
 import { capitalised, identifierAsWords } from "../../lib/format";
 import type { Resource } from "../../lib/resource";
+import { Badge } from "../../ui/layout";
 import { Headline, Loaded, Notice } from "../../ui/states";
 
 const CONVERTED = "policy_converted";
+
+export const CheckState = ({ ok, warning, detail }: NodeStatus["checks"][number]) => (
+	<>
+		{warning ? <Badge tone="warn">warns</Badge> : <Badge tone={ok ? "good" : "bad"}>{ok ? "ok" : "fails"}</Badge>}{" "}
+		{detail}
+	</>
+);
 
 function Checks({ ready, checks }: NodeStatus) {
 	const failing = checks.filter((check) => !check.ok || check.warning).sort((a, b) => Number(a.ok) - Number(b.ok));

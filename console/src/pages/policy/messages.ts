@@ -1,4 +1,5 @@
 // Rewords the appliance's messages, which also serve the command line, for the console.
+import { capitalised } from "../../lib/format";
 import { type Item, valueAt } from "./table/edits";
 import { pathOf } from "./table/fix_edits";
 
@@ -31,5 +32,7 @@ export function withItemName(message: string, policy: unknown) {
 	};
 	const noun = rule ? "Rule" : NOUNS[list as keyof typeof NOUNS];
 	if (!start || !owner || !noun || nameAt(owner) === undefined) return message.replace(/^source_groups: /, "");
-	return `${noun} ${nameAt(owner)}${rule ? `/${nameAt(owner + rule)}` : ""}: ${message.slice(start.length)}`;
+	const rest = message.slice(start.length);
+	if (!rule && rest.startsWith(`${noun.toLowerCase()} '${nameAt(owner)}' `)) return capitalised(rest);
+	return `${noun} ${nameAt(owner)}${rule ? `/${nameAt(owner + rule)}` : ""}: ${rest}`;
 }

@@ -9,6 +9,7 @@ import { ObjectButton } from "../../ui/dialog";
 import { ActionButton, Select, type Values } from "../../ui/form";
 import { Badge, Card, Page, Properties, Time } from "../../ui/layout";
 import { Loaded } from "../../ui/states";
+import { CheckState } from "../overview/readiness";
 import { SsoProviders } from "./sso_providers";
 
 const REFRESH_MS = 15_000;
@@ -107,15 +108,7 @@ const nodeProperties = ({ version, ports, mode, snat }: NodeStatus) => (
 
 const checkList = ({ checks }: NodeStatus) => (
 	<Properties
-		entries={Object.fromEntries(
-			checks.map(({ name, ok, warning, detail }) => [
-				identifierAsWords(name),
-				<>
-					{warning ? <Badge tone="warn">warns</Badge> : <Badge tone={ok ? "good" : "bad"}>{ok ? "ok" : "fails"}</Badge>}{" "}
-					{detail}
-				</>,
-			]),
-		)}
+		entries={Object.fromEntries(checks.map((check) => [identifierAsWords(check.name), <CheckState {...check} />]))}
 	/>
 );
 
