@@ -148,11 +148,20 @@ Result<> Journal::append(const std::vector<Grant> &updates)
 	is_copy_behind_ = true;
 	const std::lock_guard lock(mutex_);
 	log_bytes_ += bytes.size();
-	if (!log_ || (log_bytes_ <= log_limit_bytes &&
-		      write(log_.get(), bytes.data(), bytes.size()) == std::ssize(bytes)))
+	if (!log_)
 		return {};
+	if (log_bytes_ > log_limit_bytes) {
+		log_.reset();
+		return fail(ErrorKind::resource_exhausted,
+			    text(log_path(), " has reached its limit of ", log_limit_bytes >> 20,
+				 " MiB; the next sweep saves all grants"));
+	}
+	const ssize_t written = write(log_.get(), bytes.data(), bytes.size());
+	if (written == std::ssize(bytes))
+		return {};
+	const Error error = system_error("write", log_path(), written < 0 ? errno : ENOSPC);
 	log_.reset();
-	return std::unexpected(system_error("write", log_path(), ENOSPC));
+	return std::unexpected(error);
 }
 
 Result<> Journal::begin_log()

@@ -80,4 +80,18 @@ TEST_CASE("a failing disk is reported and retried, and a restart loses no grant"
 	CHECK(disks.files.read(disks.state + "/grants"));
 }
 
+TEST_CASE("a full log names its own limit, and is used again after the next save")
+{
+	Disks disks;
+	const std::vector updates(1000, Grant{"apps", std::string(250, 'a'), web});
+	Result<> appended;
+	for (int count = 0; appended && count < 1000; count++)
+		appended = disks.journal.append(updates);
+	REQUIRE_FALSE(appended);
+	CHECK(has(appended.error().what, "grants.log has reached its limit of 64 MiB"));
+	REQUIRE(disks.journal.save(disks.world.grants, false));
+	disks.learn("a.example");
+	CHECK(disks.journal.load().size() == 1);
+}
+
 } // namespace neuwerk::names::test
