@@ -159,10 +159,21 @@ class Evidence(ServiceTest):
             self.assertEqual(self.logged(kind="flow_ended", destination_address=address, source_port=port)["hostname"], name)
 
     def test_a_connection_has_the_rule_of_its_name_and_not_that_of_its_address(self):
-        self.enforce(*(rule(name, "allow", hosts=[f"{name}.test"], proto="tcp", dst_ports=[ECHO]) for name in ("left", "right")))
+        rules = [rule(name, "allow", hosts=[f"{name}.test"], proto="tcp", dst_ports=[ECHO]) for name in ("left", "right")]
+        self.enforce(*rules)
         address = self.shared_address("right.test", "left.test")
-        self.send(address, hello_of("right.test"))
-        self.assert_stored(address, ("allowed", "right.test", "observed", 1), words=("--rule", "right"))
+
+        def assert_counted(count):
+            self.send(address, hello_of("right.test"))
+            self.assert_stored(address, ("allowed", "right.test", "observed", count), words=("--rule", "right"))
+        assert_counted(1)
+        # The hosts make the tables large, and so many rules let an edit change the tables in place.
+        self.enforce(*rules, rule("large", "allow", hosts=[f"host-{number}.example" for number in range(20_000)], proto="tcp", dst_ports=[ECHO]),
+                     *(rule(f"r{port}", "allow", proto="udp", dst_ports=[port], dst_ips=[f"203.0.{port // 100}.{port % 100 * 2}"]) for port in range(1, 701)))
+        assert_counted(2)
+        self.appliance.ctl("policy", "rule", "set", "apps", "mail", "-", "--yes", input=json.dumps(rule("mail", "deny", proto="tcp", dst_ports=[CLOSED])))
+        self.assertIn("one rule changed", self.appliance.log())
+        assert_counted(3)
 
     def test_a_review_knows_all_names_of_an_address_and_only_open_connections(self):
         self.enforce(default="allow")

@@ -56,6 +56,21 @@ public:
 		return std::nullopt;
 	}
 
+	// The activator holds these tables anyway, so they cost no memory.
+	void set_enforced(std::uint32_t generation, policy::CompiledPolicy tables)
+	{
+		const std::scoped_lock lock(mutex_);
+		enforced_ = {generation, std::move(tables), {}};
+	}
+
+	// Returns the whole tables, also of a large policy, or nullopt if another generation is enforced.
+	[[nodiscard]] std::optional<policy::CompiledPolicy> enforced(std::uint32_t generation) const
+	{
+		const std::scoped_lock lock(mutex_);
+		return enforced_ && enforced_->generation == generation ? std::optional(enforced_->policy)
+									: std::nullopt;
+	}
+
 	[[nodiscard]] PolicyOrigin origin(std::uint32_t generation) const
 	{
 		const std::scoped_lock lock(mutex_);
@@ -79,6 +94,7 @@ private:
 
 	mutable std::mutex mutex_;
 	std::deque<Entry> kept_;
+	std::optional<Entry> enforced_;
 };
 
 } // namespace neuwerk::daemon

@@ -279,6 +279,7 @@ bool PolicyActivator::swap_edit(FilledBank bank, PreparedEdit prepared, PolicyOr
 		return false;
 	}
 	enforced_tables_ = editor;
+	deps_.generations.set_enforced(bank.generation, editor.compiled());
 	last_error_.clear();
 	log::info(text("policy revision ", enforced_revision_, " is active as generation ", bank.generation,
 		       ": one rule changed"));
@@ -294,6 +295,7 @@ Result<> PolicyActivator::swap_policy(model::Policy effective, const policy::Com
 		converted_openings_.push_back(std::move(opening.what));
 	enforced_.emplace(std::move(effective));
 	enforced_tables_.emplace(compiled);
+	deps_.generations.set_enforced(generation, enforced_tables_->compiled());
 	return {};
 }
 

@@ -52,8 +52,8 @@ rule_for_name(const NodeMonitor &node, const NameLookup &dns, std::uint32_t gene
 	const auto active = name.empty() ? nullptr : dns.active_rules();
 	if (!active || active->generation != generation || !active->rules.has_hostname_rules())
 		return std::nullopt;
-	const auto [enforced, tables] = node.active_policy();
-	if (enforced != generation || !tables || tables->decisions().empty())
+	const auto tables = node.generations().enforced(generation);
+	if (!tables)
 		return std::nullopt;
 	const names::Prediction found = names::predict(*tables, active->rules, {packet, name});
 	if (found.is_inspected || !found.is_allowed_without_audit() || found.decision.grant_set == 0)

@@ -28,8 +28,8 @@ private:
 };
 
 // The event of a flow has the first rule that opened its address, perhaps for another name. This returns the
-// group and the rule that allow `name`. It returns nullopt if the event's rule holds, if another generation
-// is active, or if the policy is too large to be kept. Safe from every thread.
+// group and the rule that allow `name`. It returns nullopt if the event's rule holds, or if another
+// generation is active. Safe from every thread.
 [[nodiscard]] std::optional<std::pair<std::string, std::string>>
 rule_for_name(const NodeMonitor &node, const NameLookup &dns, std::uint32_t generation,
 	      const model::Packet &packet, std::string_view name);
