@@ -16,6 +16,11 @@ std::vector<Contact> contacts_with(const AddressSet &remotes, const Grants::Opti
 	return options.open_contacts([&](const Address &remote) { return remotes.contains(remote); });
 }
 
+bool is_crowded(const Host &host)
+{
+	return host.addresses().size() > Grants::unused_addresses_per_name;
+}
+
 } // namespace
 
 std::vector<Contact> contacts_of(const EvictedGrants &evicted, const Grants::Options &options)
@@ -109,7 +114,7 @@ std::vector<Host *> GrantEviction::crowded_hosts() const
 {
 	std::vector<Host *> hosts;
 	table_.for_each([&](Host &host) {
-		if (host.addresses().size() > Grants::unused_addresses_per_name)
+		if (is_crowded(host))
 			hosts.push_back(&host);
 	});
 	return hosts;
@@ -142,12 +147,16 @@ void GrantEviction::trim(Host &host, const std::vector<Contact> &contacts, std::
 	}
 }
 
-EvictedGrants GrantEviction::sweep(const std::vector<Contact> &contacts, std::int64_t now_s)
+EvictedGrants GrantEviction::sweep(const std::vector<Contact> &contacts, std::int64_t now_s,
+				   const Pause &pause)
 {
 	is_all_in_use_ = false;
 	EvictedGrants evicted;
-	for (Host *host : crowded_hosts())
-		trim(*host, contacts, {}, now_s, evicted);
+	const auto trim_if_crowded = [&](Host &host) {
+		if (is_crowded(host))
+			trim(host, contacts, {}, now_s, evicted);
+	};
+	table_.for_each(trim_if_crowded, pause);
 	return evicted;
 }
 

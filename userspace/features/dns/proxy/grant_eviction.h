@@ -40,7 +40,8 @@ public:
 	void make_room(const Host &host, std::span<const Address> coming, std::int64_t now_s);
 
 	// Steps 2 and 3 of a sweep.
-	[[nodiscard]] EvictedGrants sweep(const std::vector<Contact> &contacts, std::int64_t now_s);
+	[[nodiscard]] EvictedGrants sweep(const std::vector<Contact> &contacts, std::int64_t now_s,
+					  const Pause &pause);
 	void restore_used(const EvictedGrants &evicted, const std::vector<Contact> &contacts);
 
 	std::uint64_t evicted_count = 0;

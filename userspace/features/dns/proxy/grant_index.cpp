@@ -113,11 +113,11 @@ bool GrantIndex::adopt(const Grant &grant, std::int64_t now_s, bool is_own)
 	return true;
 }
 
-GrantIndex::Handover GrantIndex::begin_handover()
+GrantIndex::Handover GrantIndex::begin_handover(const Pause &pause)
 {
 	is_handing_over_ = true;
 	Handover all{policy_, {}, table_.use_count, eviction_.evicted_count, FillLevel::after_eviction};
-	table_.for_each([&](const Host &host) { all.hosts.push_back(host.clone()); });
+	table_.for_each([&](const Host &host) { all.hosts.push_back(host.clone()); }, pause);
 	return all;
 }
 
@@ -228,9 +228,9 @@ std::vector<std::string> GrantIndex::origins_of(std::string_view target, const A
 }
 
 void GrantIndex::for_each(const std::function<void(Grant)> &visit, const std::optional<Address> &address,
-			  std::string_view name) const
+			  std::string_view name, const Pause &pause) const
 {
-	table_.for_each([&](const Host &host) {
+	const auto visit_host = [&](const Host &host) {
 		if (!name.empty() && name != host.name())
 			return;
 		for (const AliasTarget &target : host.targets())
@@ -239,7 +239,8 @@ void GrantIndex::for_each(const std::function<void(Grant)> &visit, const std::op
 		for (const HostAddress &entry : host.addresses())
 			if (!address || *address == entry.address)
 				visit(table_.grant_of(host, entry));
-	});
+	};
+	table_.for_each(visit_host, pause);
 }
 
 Grants::Counts GrantIndex::counts() const

@@ -16,11 +16,12 @@ public:
 	// Returns false if the policy refuses the grant. With `is_own`, it is shared with the zone.
 	[[nodiscard]] bool adopt(const Grant &grant, std::int64_t now_s, bool is_own = false);
 	[[nodiscard]] EvictedGrants sweep(const std::vector<Contact> &contacts,
-					  const std::vector<Contact> &closed, std::int64_t now_s)
+					  const std::vector<Contact> &closed, std::int64_t now_s,
+					  const Pause &pause)
 	{
-		expiry_.mark_used(closed, now_s);
-		expiry_.sweep(contacts, now_s);
-		return eviction_.sweep(contacts, now_s);
+		expiry_.mark_used(closed, now_s, pause);
+		expiry_.sweep(contacts, now_s, pause);
+		return eviction_.sweep(contacts, now_s, pause);
 	}
 	void restore_used(const EvictedGrants &evicted, const std::vector<Contact> &contacts)
 	{
@@ -35,7 +36,7 @@ public:
 		std::uint64_t use_count, evicted_count;
 		FillLevel limit; // for the hosts that move to another group
 	};
-	[[nodiscard]] Handover begin_handover();
+	[[nodiscard]] Handover begin_handover(const Pause &pause);
 	[[nodiscard]] Handover end_handover();
 	// Returns whether all grants have fitted. With `contacts`, it takes only those that are in use.
 	bool take_over(const Handover &before, const std::vector<Contact> *contacts = nullptr);
@@ -43,7 +44,7 @@ public:
 	[[nodiscard]] std::vector<std::string> origins_of(std::string_view target, const Address &client,
 							  std::int64_t now_s) const;
 	void for_each(const std::function<void(Grant)> &visit, const std::optional<Address> &address,
-		      std::string_view name) const;
+		      std::string_view name, const Pause &pause = {}) const;
 	[[nodiscard]] Grants::Counts counts() const;
 	[[nodiscard]] const GrantPolicy &policy() const
 	{

@@ -87,7 +87,7 @@ Result<> Grants::swap_policy(GrantPolicy policy, const std::function<Result<>()>
 	std::unique_lock lock(mutex_);
 	if (index_) {
 		{
-			GrantIndex::Handover all = index_->begin_handover();
+			GrantIndex::Handover all = index_->begin_handover([this] { mutex_.yield(); });
 			lock.unlock();
 			if (!index->take_over(
 				    all)) { // Begin again: first the grants in use, then the newest.
@@ -129,7 +129,7 @@ std::shared_ptr<const GrantPolicy> Grants::policy() const
 }
 
 // After one query has timed out, the following ones do not wait.
-std::unique_lock<std::timed_mutex> Grants::lock_for_query()
+std::unique_lock<YieldingMutex> Grants::lock_for_query()
 {
 	std::unique_lock lock(mutex_, std::try_to_lock);
 	if (!lock && !is_stalled_) // by the wall clock: ThreadSanitizer does not know the other wait
@@ -193,7 +193,10 @@ void Grants::sweep(const std::vector<Contact> &contacts, const std::vector<Conta
 		return;
 	const std::size_t size = index_->table().size();
 	version_++;
-	const EvictedGrants evicted = index_->sweep(contacts, closed, now_s());
+	const EvictedGrants evicted = index_->sweep(contacts, closed, now_s(), [this] {
+		mutex_.yield();
+		version_++;
+	});
 	if (size >= index_->table().size() + heap_trim_count)
 		expect_free_memory();
 	lock.unlock();
@@ -267,6 +270,14 @@ void Grants::for_each(const std::function<void(Grant)> &visit, const std::option
 	const std::lock_guard lock(mutex_);
 	if (index_)
 		index_->for_each(visit, address, name);
+}
+
+void Grants::scan(const std::function<void(Grant)> &visit) const
+{
+	const std::lock_guard handover_lock(handover_mutex_);
+	const std::lock_guard lock(mutex_);
+	if (index_)
+		index_->for_each(visit, {}, {}, [this] { mutex_.yield(); });
 }
 
 std::vector<Grant> Grants::list(const std::optional<Address> &address, std::string_view name) const

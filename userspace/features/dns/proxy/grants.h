@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "policy/dns/rules.h"
 #include "features/dns/proxy/settings.h"
+#include "features/dns/proxy/yielding_mutex.h"
 
 #include <atomic>
 #include <mutex>
@@ -150,6 +151,8 @@ public:
 	// Calls `visit` under the lock, for each grant that list() would return.
 	void for_each(const std::function<void(Grant)> &visit, const std::optional<Address> &address = {},
 		      std::string_view name = {}) const;
+	// The same for all grants, but queries are answered meanwhile. It may miss the grants that they add.
+	void scan(const std::function<void(Grant)> &visit) const;
 	[[nodiscard]] std::vector<Grant> list(const std::optional<Address> &address = {},
 					      std::string_view name = {}) const;
 	[[nodiscard]] std::string
@@ -163,7 +166,7 @@ public:
 
 private:
 	void adopt_waiting();
-	[[nodiscard]] std::unique_lock<std::timed_mutex> lock_for_query();
+	[[nodiscard]] std::unique_lock<YieldingMutex> lock_for_query();
 
 	const Options options_;
 	mutable std::mutex policy_mutex_; // never held long
@@ -171,8 +174,9 @@ private:
 	std::atomic<bool> has_updates_ = false, is_stalled_ = false;
 	std::atomic<std::uint64_t> version_ = 1; // Whatever may remove a grant increments it under mutex_.
 
-	std::mutex handover_mutex_; // locked before the next mutex; blocks sweeps while an index is filled
-	mutable std::timed_mutex mutex_;
+	// It is locked before the next mutex, and lets only one sweep, scan or handover run at a time.
+	mutable std::mutex handover_mutex_;
+	mutable YieldingMutex mutex_;
 	std::unique_ptr<Refresher> refresher_;
 	std::unique_ptr<GrantIndex> index_;
 	std::vector<std::pair<Instant, Grant>> waiting_; // each with its deadline

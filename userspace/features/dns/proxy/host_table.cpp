@@ -63,8 +63,27 @@ void HostTable::drop_if_empty(Host &host)
 {
 	if (!host.addresses().empty() || !host.targets().empty())
 		return;
+	if (dropped_in_pause_)
+		dropped_in_pause_->insert(&host);
 	release_membership(host);
 	hosts_.erase(hosts_.find(Key(host.group, host.name())));
+}
+
+// An iterator would not survive an insertion.
+void HostTable::for_each_with_pauses(const std::function<void(Host &)> &visit, const Pause &pause) const
+{
+	std::vector<Host *> all(hosts_.size());
+	std::ranges::transform(hosts_, all.begin(), [](const Host::Pointer &host) { return host.get(); });
+	boost::unordered_flat_set<const Host *> dropped;
+	for (std::size_t at = 0; at < all.size(); at++) {
+		if (at % hosts_per_pause == 0) {
+			dropped_in_pause_ = &dropped;
+			pause();
+			dropped_in_pause_ = nullptr;
+		}
+		if (!dropped.contains(all[at]))
+			visit(*all[at]);
+	}
 }
 
 void HostTable::reserve(std::size_t host_count)

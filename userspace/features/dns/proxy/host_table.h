@@ -12,8 +12,13 @@ namespace neuwerk::names {
 
 enum class FillLevel { after_eviction = 14, before_eviction = 15, full = 16 }; // in sixteenths
 
+// A long job calls it to let queries in. They may add, change and drop hosts. Empty: the job does not pause.
+using Pause = std::function<void()>;
+
 class HostTable {
 public:
+	static constexpr std::size_t hosts_per_pause = 256;
+
 	struct Key {
 		Key(model::GroupNumber number, std::string_view text) : group(number), name(text) {}
 		Key(const Host::Pointer &host) : Key(host->group, host->name()) {}
@@ -34,9 +39,12 @@ public:
 	[[nodiscard]] Host *find_or_add(model::GroupNumber group, std::string_view name);
 	void drop_if_empty(Host &host);
 	void reserve(std::size_t host_count);
-	// `visit` may drop the host that it receives.
-	void for_each(const auto &visit) const
+	// `visit` may drop the host that it receives. Hosts that are added during a pause are not visited.
+	// Only one call at a time may have a `pause`.
+	void for_each(const auto &visit, const Pause &pause = {}) const
 	{
+		if (pause)
+			return for_each_with_pauses(visit, pause);
 		for (auto next = hosts_.begin(); next != hosts_.end();)
 			visit(**next++);
 	}
@@ -57,6 +65,10 @@ public:
 	[[nodiscard]] Grant grant_of(const Host &host, const AliasTarget &target) const;
 
 	[[nodiscard]] std::string name_of(const Address &address) const;
+	[[nodiscard]] std::size_t host_count_of(const Address &granted) const
+	{
+		return names_.at(granted).count;
+	}
 	// `leaving_count` of the alias targets are about to be removed.
 	[[nodiscard]] bool is_filled(FillLevel level, std::size_t leaving_count = 0) const;
 	[[nodiscard]] std::size_t size() const // in grants, without aliases
@@ -86,6 +98,7 @@ private:
 		Second answered_s = 0;
 		std::uint32_t count = 0;
 	};
+	void for_each_with_pauses(const std::function<void(Host &)> &visit, const Pause &pause) const;
 	[[nodiscard]] GrantWriter::Name writer_name(const Host &host) const;
 	void set_membership(Host &host, Membership membership);
 	void release_membership(const Host &host);
@@ -98,6 +111,7 @@ private:
 	boost::unordered_flat_map<Address, Names, Hash> names_;
 	std::unordered_map<model::GroupNumber, std::size_t> group_sizes_;
 	std::size_t size_ = 0;
+	mutable boost::unordered_flat_set<const Host *> *dropped_in_pause_ = nullptr; // null outside a pause
 };
 
 } // namespace neuwerk::names

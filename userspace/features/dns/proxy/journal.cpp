@@ -189,7 +189,7 @@ Result<> Journal::save(const Grants &grants, bool is_last)
 	if (is_copy_due)
 		is_copy_behind_ = false;
 	std::string bytes = head();
-	grants.for_each([&](const Grant &grant) { encode(grant, bytes); });
+	grants.scan([&](const Grant &grant) { encode(grant, bytes); });
 	saved_bytes_ = bytes.size();
 	const auto saved =
 		write_whole(options_.files, options_.run_directory + "/grants", bytes).and_then([&] {
