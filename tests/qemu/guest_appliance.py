@@ -185,4 +185,5 @@ class InGuest:
         return self.appliance.guest.attempt(f"cat /proc/{pid}/task/*/stat")[1].strip().splitlines()
 
     def proxy_pid(self):
-        return int(self.appliance.guest.attempt("pidof neuwerk-proxy")[1].partition(" ")[0] or 0)
+        """pidof also lists the proxy's socket helper, which is its child."""
+        return min(map(int, self.appliance.guest.attempt("pidof neuwerk-proxy")[1].split()), default=0)
