@@ -53,6 +53,7 @@ find_package(Python3 3.15 REQUIRED COMPONENTS Interpreter)
 # A wrapper in the PATH, such as that of pyenv, takes longer to start than many scripts take to run.
 execute_process(COMMAND ${Python3_EXECUTABLE} -c "import sys; print(sys.executable)"
 	OUTPUT_VARIABLE Python3_EXECUTABLE OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+set(nw_python_without_packages ${Python3_EXECUTABLE}) # for the configuration, which must work without the next one
 set(nw_python_with_packages ${CMAKE_SOURCE_DIR}/build/python/bin/python3) # scripts/install-deps creates it.
 foreach(package CLI11 doctest OpenSSL PkgConfig Protobuf Threads)
 	find_package(${package} REQUIRED)

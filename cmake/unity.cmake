@@ -15,7 +15,7 @@ function(nw_unity_batches list folder)
 	endif()
 	list(POP_FRONT batches stored_key)
 	if(NOT stored_key STREQUAL key)
-		execute_process(COMMAND ${Python3_EXECUTABLE} -BS ${script} ${folder} ${${list}}
+		execute_process(COMMAND ${nw_python_without_packages} -BS ${script} ${folder} ${${list}}
 			OUTPUT_VARIABLE batches OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
 		string(REPLACE "\n" ";" batches "${batches}")
 		file(WRITE ${folder}/batches "${key};${batches}")
