@@ -278,8 +278,8 @@ bool PolicyActivator::swap_edit(FilledBank bank, PreparedEdit prepared, PolicyOr
 		policy::apply(effective, std::move(undo));
 		return false;
 	}
-	enforced_tables_ = editor;
 	deps_.generations.set_enforced(bank.generation, editor.compiled());
+	enforced_tables_ = editor;
 	last_error_.clear();
 	log::info(text("policy revision ", enforced_revision_, " is active as generation ", bank.generation,
 		       ": one rule changed"));
@@ -294,8 +294,8 @@ Result<> PolicyActivator::swap_policy(model::Policy effective, const policy::Com
 	for (policy::Opening &opening : policy::converted_openings(effective))
 		converted_openings_.push_back(std::move(opening.what));
 	enforced_.emplace(std::move(effective));
-	enforced_tables_.emplace(compiled);
-	deps_.generations.set_enforced(generation, enforced_tables_->compiled());
+	deps_.generations.set_enforced(generation, compiled);
+	enforced_tables_.emplace(compiled); // last, so that the old tables are freed outside that lock
 	return {};
 }
 

@@ -87,7 +87,7 @@ TEST_CASE("a thread that waits gets the mutex when the holder yields")
 {
 	YieldingMutex mutex;
 	std::unique_lock lock(mutex);
-	mutex.yield(); // Nobody waits yet.
+	mutex.yield(); // No thread waits yet.
 	bool has_entered = false;
 	const std::jthread other([&] {
 		const std::lock_guard own(mutex);
