@@ -88,7 +88,7 @@ struct World : sets::TestTables {
 	void compile_if_asked()
 	{
 		const policy::Resolved *active = compiled ? compiled->resolved().get() : nullptr;
-		if (compiled && !selectors.sync(active).value() &&
+		if (compiled && !selectors.sync().value() &&
 		    !(active && feeds.enforced()->outdates(*active))) {
 			kept_count++;
 			return;
@@ -98,8 +98,8 @@ struct World : sets::TestTables {
 		compiled = policy::compile(written, scenario.surroundings,
 					   properties::shape_for(scenario.seed), bindings)
 				   .value();
-		selectors.recheck_all();
-		REQUIRE_FALSE(selectors.sync(compiled->resolved().get()).value());
+		selectors.activate(compiled->resolved());
+		REQUIRE_FALSE(selectors.sync().value());
 	}
 
 	[[nodiscard]] model::Policy listed()

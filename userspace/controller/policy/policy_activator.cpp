@@ -226,7 +226,7 @@ bool PolicyActivator::attribute_to_current()
 Result<> PolicyActivator::publish(model::Policy effective, const PolicyConfig &config, const Facts &facts,
 				  PolicyOrigin origin)
 {
-	const auto compiled = NW_TRY(compiler_.compile(effective, config, facts));
+	const auto compiled = NW_TRY(compiler_.compile_for_swap(effective, config, facts));
 	return install(std::move(effective), compiled, compiler_.context(config, facts), std::move(origin));
 }
 
@@ -253,7 +253,7 @@ void PolicyActivator::finish_write(FilledBank bank, PackablePolicy effective,
 {
 	const bool is_reconfigured = config != compiler_.config.policy;
 	compiler_.config.policy = config;
-	if (bank.fill_count != fill_count_) {
+	if (bank.fill_count != fill_count_ || !compiler_.sets.prepare_swap(compiled.resolved())) {
 		if (is_reconfigured || is_pending(origin.revision))
 			activate_or_retry();
 		return;

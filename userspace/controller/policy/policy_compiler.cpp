@@ -50,4 +50,16 @@ Result<policy::CompiledPolicy> PolicyCompiler::compile(const model::Policy &poli
 	return compiled;
 }
 
+Result<policy::CompiledPolicy> PolicyCompiler::compile_for_swap(const model::Policy &policy,
+								const PolicyConfig &section,
+								const Facts &host) const
+{
+	for (int count = 0; count < attempt_limit_count; count++)
+		if (auto compiled = compile(policy, section, host);
+		    !compiled || sets.prepare_swap(compiled->resolved()))
+			return compiled;
+	return fail(ErrorKind::unavailable,
+		    "the members of Kubernetes sources change faster than the policy compiles");
+}
+
 } // namespace neuwerk::daemon

@@ -21,6 +21,10 @@ struct SetHooks {
 	std::function<Result<policy::SetBindings>(const model::Policy &)> bind = [](const model::Policy &) {
 		return policy::SetBindings();
 	};
+	// Runs before a swap. False: the content of the sets has outdated the policy, so compile it again.
+	std::function<bool(std::shared_ptr<const policy::Resolved>)> prepare_swap = [](const auto &) {
+		return true;
+	};
 	// Runs after each swap. Null: the policy uses no sets.
 	std::function<void(std::shared_ptr<const policy::Resolved>)> on_active = [](const auto &) {};
 	// Fails with not_found while a policy from another node must wait for its lists.
@@ -29,6 +33,8 @@ struct SetHooks {
 
 // Once a policy is active, only PolicyActivator changes these inputs.
 struct PolicyCompiler {
+	static constexpr int attempt_limit_count = 4; // of compile_for_swap()
+
 	std::function<std::int64_t()> now_ms; // Unix time, for expiry
 	Config config = {};
 	Facts facts = {};
@@ -50,6 +56,9 @@ struct PolicyCompiler {
 	[[nodiscard]] policy::Surroundings context(const PolicyConfig &section, const Facts &host) const;
 	[[nodiscard]] Result<policy::CompiledPolicy>
 	compile(const model::Policy &policy, const PolicyConfig &section, const Facts &host) const;
+	// Compiles again until `sets.prepare_swap` accepts the result.
+	[[nodiscard]] Result<policy::CompiledPolicy>
+	compile_for_swap(const model::Policy &policy, const PolicyConfig &section, const Facts &host) const;
 };
 
 } // namespace neuwerk::daemon

@@ -174,7 +174,8 @@ Result<> PolicyController::adopt(PolicyRecord record, const Tables &tables)
 					      compiler_.budget(), compiler_.resolvers);
 	const bool is_imported = compiled.has_value();
 	if (!is_imported)
-		compiled = compiler_.compile(accepted.policy);
+		compiled =
+			compiler_.compile_for_swap(accepted.policy, compiler_.config.policy, compiler_.facts);
 	if (!compiled)
 		return std::unexpected(compiled.error());
 	NW_TRY(activator_.install(std::move(accepted.policy), *compiled, compiler_.context(),

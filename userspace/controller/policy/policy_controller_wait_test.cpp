@@ -24,6 +24,23 @@ TEST_CASE_FIXTURE(ControllerFixture, "a policy is enforced for the addresses tha
 	CHECK(verdict_of(ipv4(0xac100009), outside) == NW_VERDICT_handed_to_poller);
 }
 
+TEST_CASE_FIXTURE(ControllerFixture, "a policy is compiled again if its sets have outdated it")
+{
+	start();
+	int asked_count = 0, refusal_count = 2;
+	SUBCASE("twice") {}
+	SUBCASE("each time")
+	{
+		refusal_count = 100;
+	}
+	control->connect_sets({.prepare_swap = [&](const auto &) { return asked_count++ >= refusal_count; }});
+	const auto written = write(allow_all);
+	REQUIRE(written);
+	CHECK(asked_count == std::min(refusal_count, PolicyCompiler::attempt_limit_count) + 1);
+	CHECK(written->activation_pending == (refusal_count == 100));
+	CHECK(is_open() == (refusal_count == 2));
+}
+
 TEST_CASE_FIXTURE(ControllerFixture,
 		  "a write that is notified of its commit before the acknowledgement is enforced once")
 {

@@ -36,6 +36,7 @@ NamedSets::NamedSets(Context &context, PolicyComponent &policy, AddressSets &set
 {
 	policy.controller().connect_sets({std::bind_front(&NamedSets::prepare, this),
 					  std::bind_front(&NamedSets::bind, this),
+					  std::bind_front(&sets::SelectorSets::prepare_swap, &selectors_),
 					  std::bind_front(&NamedSets::on_active, this),
 					  std::bind_front(&NamedSets::check_lists, this)});
 }
@@ -214,8 +215,7 @@ Result<> NamedSets::check_lists(const model::Policy &policy)
 // Feeds and members may have changed between the compilation and the swap.
 void NamedSets::on_active(std::shared_ptr<const policy::Resolved> resolved)
 {
-	if (resolved && !resolved->policy.aliases.empty())
-		selectors_.recheck_all();
+	selectors_.activate(resolved);
 	const std::scoped_lock lock(mutex_);
 	active_ = std::move(resolved);
 	has_policy_ = true;
@@ -237,7 +237,7 @@ void NamedSets::await_compilation()
 Result<> NamedSets::catch_up(const std::stop_token &stop)
 {
 	const auto active = active_policy();
-	const auto lacks_aliases = selectors_.sync(active.get());
+	const auto lacks_aliases = selectors_.sync();
 	if (!lacks_aliases || !(*lacks_aliases || (active && feeds()->outdates(*active))))
 		return lacks_aliases.transform([](bool) {});
 	const auto task = std::make_shared<std::packaged_task<Result<>()>>(
@@ -249,7 +249,7 @@ Result<> NamedSets::catch_up(const std::stop_token &stop)
 		if (stop.stop_requested())
 			return {};
 	NW_TRY(outcome.get());
-	return selectors_.sync(active_policy().get()).transform([](bool) {});
+	return selectors_.sync().transform([](bool) {});
 }
 
 // While compilations fail, only the addresses that need none follow their objects.
@@ -262,7 +262,7 @@ void NamedSets::follow_changes(const std::stop_token &stop)
 		const std::uint64_t round = requested_count_;
 		lock.unlock();
 		if (context_.clock.now() < retry_due) {
-			(void)selectors_.sync(active_policy().get());
+			(void)selectors_.sync();
 		} else if (!stop.stop_requested()) {
 			const Result<> outcome = catch_up(stop);
 			retry_due = outcome ? Instant() : context_.clock.now() + retry_period;
@@ -285,7 +285,7 @@ void NamedSets::maintain()
 	if (!is_settled || (active && feeds()->outdates(*active)))
 		return;
 	feeds_.erase_unused();
-	selectors_.erase_unused(active.get());
+	selectors_.erase_unused();
 }
 
 void NamedSets::set_fault(std::string &fault, const Result<> &outcome)

@@ -7,6 +7,7 @@
 #include "policy/sets/aliases.h"
 
 #include <algorithm>
+#include <ranges>
 
 namespace neuwerk::sets {
 
@@ -19,6 +20,14 @@ std::vector<Network> host_networks(const auto &addresses)
 	std::vector<Network> networks;
 	std::ranges::transform(addresses, std::back_inserter(networks), host_network);
 	return networks;
+}
+
+Selectors all_selectors_of(const model::Policy &policy)
+{
+	Selectors selectors = policy::selectors_of(policy);
+	selectors.append_range(policy::stale_selectors_of(policy));
+	std::ranges::sort(selectors);
+	return selectors;
 }
 
 } // namespace
@@ -74,6 +83,27 @@ bool SelectorSets::Matcher::matches(std::span<const Object> objects) const
 	});
 }
 
+SelectorSets::Classifier::Classifier(Selectors selectors)
+    : selectors(std::move(selectors)), matchers(this->selectors.begin(), this->selectors.end())
+{
+}
+
+SelectorSets::Classifier::Classifier(const model::Policy &policy) : Classifier(all_selectors_of(policy)) {}
+
+Selectors SelectorSets::Classifier::matching(std::span<const Object> objects) const
+{
+	Selectors found;
+	for (const auto &[selector, matcher] : std::views::zip(selectors, matchers))
+		if (matcher.matches(objects))
+			found.push_back(selector);
+	return found;
+}
+
+bool SelectorSets::Combination::matches(std::span<const Object> objects) const
+{
+	return std::ranges::all_of(matchers, [&](const Matcher &each) { return each.matches(objects); });
+}
+
 void SelectorSets::put(const Lists &changes, Instant now)
 {
 	const std::scoped_lock lock(mutex_);
@@ -85,16 +115,6 @@ void SelectorSets::put(const Lists &changes, Instant now)
 			former_by_age_.push_back(former_.insert({address, {std::move(owner), now}}));
 	for (; former_by_age_.size() > former_workload_limit_count; former_by_age_.pop_front())
 		former_.erase(former_by_age_.front());
-}
-
-Selectors SelectorSets::selectors_in_use(const model::Policy &policy) const
-{
-	Selectors selectors = policy::selectors_of(policy);
-	for (model::KubernetesSource &stale : policy::stale_selectors_of(policy))
-		if (lists_.contains(scope_of(stale).list_name()))
-			selectors.push_back(std::move(stale));
-	std::ranges::sort(selectors);
-	return selectors;
 }
 
 void SelectorSets::put(const std::string &list_name, SharedList list, std::map<Address, std::string> &owners)
@@ -117,11 +137,11 @@ void SelectorSets::put(const std::string &list_name, SharedList list, std::map<A
 			owners.try_emplace(*address, current_workload(*address));
 			Object object{list_name, std::string(line.name), std::string(line.labels),
 				      line.is_terminating};
+			changed_.try_emplace(*address, objects_[*address]);
 			if (std::erase(objects_[*address], object) == 0)
 				objects_[*address].push_back(std::move(object));
 			if (objects_[*address].empty())
 				objects_.erase(*address);
-			changed_.insert(*address);
 		}
 	}
 	if (list)
@@ -130,35 +150,31 @@ void SelectorSets::put(const std::string &list_name, SharedList list, std::map<A
 		lists_.erase(list_name);
 }
 
-Selectors SelectorSets::matching(const Selectors &selectors, std::span<const Matcher> matchers,
-				 const Address &address) const
+std::span<const SelectorSets::Object> SelectorSets::objects_of(const Address &address) const
 {
-	Selectors found;
-	if (const auto objects = objects_.find(address); objects != objects_.end())
-		for (std::size_t i = 0; i < selectors.size(); i++)
-			if (matchers[i].matches(objects->second))
-				found.push_back(selectors[i]);
-	return found;
+	const auto found = objects_.find(address);
+	return found == objects_.end() ? std::span<const Object>() : found->second;
+}
+
+void SelectorSets::for_each_written(const auto &visit) const
+{
+	for (const auto &[address, objects] : objects_)
+		if (!changed_.contains(address))
+			visit(address, objects);
+	for (const auto &[address, objects] : changed_)
+		visit(address, objects);
 }
 
 Selectors SelectorSets::matching(const Selectors &selectors, const Address &address) const
 {
 	const std::scoped_lock lock(mutex_);
-	return matching(selectors, std::vector<Matcher>(selectors.begin(), selectors.end()), address);
-}
-
-bool SelectorSets::contains(const Combination &combination, const Address &address) const
-{
-	const auto objects = objects_.find(address);
-	return objects != objects_.end() &&
-	       std::ranges::all_of(combination.matchers,
-				   [&](const Matcher &each) { return each.matches(objects->second); });
+	return Classifier(selectors).matching(objects_of(address));
 }
 
 // The name depends only on the selectors, so a restart finds the set that the pinned policy refers to.
 // That policy may not know yet that members are stale. They stay in its set until sync() follows the next
 // one.
-Result<SetId> SelectorSets::set_for(const Selectors &selectors, const Selectors &in_use)
+Result<SetId> SelectorSets::set_for(const Selectors &selectors)
 {
 	if (const auto known = combinations_.find(selectors); known != combinations_.end()) {
 		writer_.mark_used(known->second.name);
@@ -172,12 +188,12 @@ Result<SetId> SelectorSets::set_for(const Selectors &selectors, const Selectors 
 			description += label;
 	}
 	combination.name = crypto::to_hex(crypto::sha256(description).substr(0, name_hash_bytes));
-	std::optional<Matcher> stale;
-	if (selectors.size() == 1 && std::ranges::binary_search(in_use, policy::stale_form(selectors[0])))
-		stale.emplace(policy::stale_form(selectors[0]));
-	for (const auto &[address, objects] : objects_)
-		if (contains(combination, address) || (stale && stale->matches(objects)))
+	const Matcher stale(policy::stale_form(selectors[0]));
+	for_each_written([&](const Address &address, std::span<const Object> objects) {
+		if (combination.matches(objects) ||
+		    (!active_ && selectors.size() == 1 && stale.matches(objects)))
 			combination.members.insert(address);
+	});
 	return writer_.replace(combination.name, host_networks(combination.members)).transform([&](SetId id) {
 		combination.id = id;
 		combinations_.emplace(selectors, std::move(combination));
@@ -188,17 +204,18 @@ Result<SetId> SelectorSets::set_for(const Selectors &selectors, const Selectors 
 Result<std::vector<policy::Members>> SelectorSets::bind(const model::Policy &policy)
 {
 	const std::scoped_lock lock(mutex_);
-	const Selectors selectors = selectors_in_use(policy);
+	(void)write_ready(); // The follower reports a failure.
+	const Classifier classifier(policy);
 	std::map<Selectors, std::vector<Address>> addresses;
-	for (const model::KubernetesSource &selector : selectors)
-		addresses[{selector}] = {};
-	const std::vector<Matcher> matchers(selectors.begin(), selectors.end());
-	for (const auto &[address, objects] : objects_)
-		if (const Selectors found = matching(selectors, matchers, address); !found.empty())
-			addresses[found].push_back(address);
+	for (model::KubernetesSource &selector : policy::selectors_of(policy))
+		addresses[{std::move(selector)}] = {};
+	for (const auto *states : {&objects_, &changed_})
+		for (const auto &[address, objects] : *states)
+			if (const Selectors found = classifier.matching(objects); !found.empty())
+				addresses[found].push_back(address);
 	std::vector<policy::Members> all;
 	for (auto &[combination, members] : addresses) {
-		const auto id = set_for(combination, selectors);
+		const auto id = set_for(combination);
 		if (!id)
 			return fail(ErrorKind::invalid_argument,
 				    text("the Kubernetes sources need ", addresses.size(),
@@ -213,7 +230,7 @@ Result<> SelectorSets::write(Combination &combination, std::span<const Address> 
 	std::vector<Address> moved;
 	std::ranges::copy_if(addresses, std::back_inserter(moved), [&](const Address &address) {
 		return combination.members.contains(address) != adds &&
-		       contains(combination, address) == adds;
+		       combination.matches(objects_of(address)) == adds;
 	});
 	const std::vector<Network> networks = host_networks(moved);
 	return (adds ? writer_.add(combination.name, networks) : writer_.remove(combination.name, networks))
@@ -224,17 +241,48 @@ Result<> SelectorSets::write(Combination &combination, std::span<const Address> 
 		});
 }
 
-Result<bool> SelectorSets::sync(const policy::Resolved *active)
+bool SelectorSets::prepare_swap(SharedPolicy next)
 {
 	const std::scoped_lock lock(mutex_);
+	next_ = std::move(next);
+	if (!next_)
+		return true;
+	const Classifier classifier(next_->written);
+	bool has_all_aliases = true;
+	for_each_written([&](const Address &address, std::span<const Object> objects) {
+		has_all_aliases &= next_->has_alias(classifier.matching(objects), address);
+	});
+	return has_all_aliases;
+}
+
+// The next sync() takes stale members out of the sets in which set_for() has kept them.
+void SelectorSets::activate(SharedPolicy active)
+{
+	const std::scoped_lock lock(mutex_);
+	active_ = std::move(active);
+	next_ = nullptr;
+	for (const auto &[address, objects] : objects_)
+		if (std::ranges::any_of(objects, &Object::is_stale))
+			changed_.try_emplace(address, objects);
+}
+
+Result<bool> SelectorSets::sync()
+{
+	const std::scoped_lock lock(mutex_);
+	return write_ready();
+}
+
+Result<bool> SelectorSets::write_ready()
+{
 	if (changed_.empty())
 		return false;
-	const Selectors selectors = active ? selectors_in_use(active->written) : Selectors();
-	const std::vector<Matcher> matchers(selectors.begin(), selectors.end());
-	std::vector<Address> ready;
-	std::ranges::copy_if(changed_, std::back_inserter(ready), [&](const Address &address) {
-		return !active || active->has_alias(matching(selectors, matchers, address), address);
-	});
+	auto ready = std::ranges::to<std::vector>(std::views::keys(changed_));
+	for (const policy::Resolved *each : {active_.get(), next_.get()})
+		if (each)
+			std::erase_if(ready, [&, classifier =
+							 Classifier(each->written)](const Address &address) {
+				return !each->has_alias(classifier.matching(objects_of(address)), address);
+			});
 	// The combination with the most selectors decides, so an address enters it first and leaves it last.
 	std::vector<Combination *> by_size;
 	for (auto &[key, combination] : combinations_)
@@ -250,19 +298,12 @@ Result<bool> SelectorSets::sync(const policy::Resolved *active)
 	return !changed_.empty();
 }
 
-void SelectorSets::recheck_all()
-{
-	const std::scoped_lock lock(mutex_);
-	for (const auto &[address, objects] : objects_)
-		changed_.insert(changed_.end(), address);
-}
-
-void SelectorSets::erase_unused(const policy::Resolved *active)
+void SelectorSets::erase_unused()
 {
 	const std::scoped_lock lock(mutex_);
 	const auto is_used = [&](const std::string &, SetId id) {
-		return active &&
-		       std::ranges::count(active->policy.aliases, id, &model::SourceAlias::set) != 0;
+		return active_ &&
+		       std::ranges::count(active_->policy.aliases, id, &model::SourceAlias::set) != 0;
 	};
 	for (const std::string &name : writer_.erase_unused(is_used))
 		std::erase_if(combinations_, [&](const auto &each) { return each.second.name == name; });

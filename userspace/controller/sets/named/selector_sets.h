@@ -12,7 +12,8 @@
 
 namespace neuwerk::sets {
 
-using Selectors = std::vector<model::KubernetesSource>; // ascending
+using Selectors = std::vector<model::KubernetesSource>;       // ascending
+using SharedPolicy = std::shared_ptr<const policy::Resolved>; // null: it uses no sets
 
 [[nodiscard]] Scope scope_of(const model::KubernetesSource &selector);
 
@@ -31,13 +32,17 @@ public:
 
 	// Takes the new content of some scopes; null: it has none. The address sets follow in sync().
 	void put(const Lists &changes, Instant now = SystemClock().now());
-	// Creates the sets that the selectors of the policy need with the current objects.
+	// Creates the sets that the selectors of the policy need. An address that waits for an alias is a
+	// member in its old state and in its new one, because the policy is active before the address moves.
 	[[nodiscard]] Result<std::vector<policy::Members>> bind(const model::Policy &policy);
-	// Writes the changes since the last call. It leaves out the addresses for which `active` has no
+	// Call it before a swap. Returns false if an address has moved since bind() to a state for which
+	// `next` has no alias. Until activate(), addresses move only where `next` has an alias too.
+	[[nodiscard]] bool prepare_swap(SharedPolicy next);
+	void activate(SharedPolicy active); // after a swap
+	// Writes the changes since the last call. It leaves out the addresses for which the policy has no
 	// alias, and returns whether there are any.
-	[[nodiscard]] Result<bool> sync(const policy::Resolved *active);
-	void recheck_all(); // in the next sync(), for a new policy
-	void erase_unused(const policy::Resolved *active);
+	[[nodiscard]] Result<bool> sync();
+	void erase_unused();
 
 	// Returns "namespace/pod" or "node/name", or the empty string. A stale member has no name. The news
 	// of a pod can follow its first connection, so a time without an owner belongs to the next one.
@@ -64,12 +69,23 @@ private:
 		std::string scope;
 		std::vector<std::string> labels; // ",key=value,"
 	};
+	// The selectors of a policy, and their stale forms.
+	struct Classifier {
+		explicit Classifier(Selectors selectors);
+		explicit Classifier(const model::Policy &policy);
+		[[nodiscard]] Selectors matching(std::span<const Object> objects) const;
+
+		Selectors selectors;
+		std::vector<Matcher> matchers;
+	};
 	// It contains the addresses that match all of its selectors.
 	struct Combination {
 		std::string name;
 		SetId id;
 		std::vector<Matcher> matchers;
 		std::set<Address> members;
+
+		[[nodiscard]] bool matches(std::span<const Object> objects) const;
 	};
 	struct FormerWorkload {
 		std::string name;
@@ -80,11 +96,11 @@ private:
 	// `owners` gets the workload that each changed address had before.
 	void put(const std::string &list_name, SharedList list, std::map<Address, std::string> &owners);
 	[[nodiscard]] std::string current_workload(const Address &address) const;
-	[[nodiscard]] Selectors selectors_in_use(const model::Policy &policy) const;
-	[[nodiscard]] Selectors matching(const Selectors &selectors, std::span<const Matcher> matchers,
-					 const Address &address) const;
-	[[nodiscard]] bool contains(const Combination &combination, const Address &address) const;
-	[[nodiscard]] Result<SetId> set_for(const Selectors &selectors, const Selectors &in_use);
+	[[nodiscard]] std::span<const Object> objects_of(const Address &address) const;
+	// Calls `visit` with each address and the objects that the address sets reflect.
+	void for_each_written(const auto &visit) const;
+	[[nodiscard]] Result<SetId> set_for(const Selectors &selectors);
+	[[nodiscard]] Result<bool> write_ready();
 	[[nodiscard]] Result<> write(Combination &combination, std::span<const Address> addresses, bool adds);
 
 	mutable std::mutex mutex_;
@@ -92,7 +108,8 @@ private:
 	Lists lists_;
 	std::map<Address, std::vector<Object>>
 		objects_; // A terminating pod and a new one can share an address.
-	std::set<Address> changed_;
+	std::map<Address, std::vector<Object>> changed_; // with the objects that the address sets reflect
+	SharedPolicy active_, next_;
 	FormerWorkloads former_;
 	std::deque<FormerWorkloads::iterator> former_by_age_;
 	std::map<Selectors, Combination> combinations_;

@@ -6,6 +6,7 @@
 #include "policy/sets/lists/test_lists.h"
 
 #include <doctest/doctest.h>
+#include <random>
 
 namespace neuwerk::sets {
 
@@ -36,20 +37,35 @@ source_groups:
 constexpr const char *web = "10.0.0.5", *db = "10.0.0.6", *fixed = "10.0.1.1";
 
 struct Pods : TestTables {
-	void compile(SelectorSets &with)
+	[[nodiscard]] policy::CompiledPolicy compile(SelectorSets &with) const
 	{
-		auto members = with.bind(written);
-		REQUIRE(members);
-		compiled = policy::compile(written, {}, {}, {.tables = file.tables(), .members = *members})
-				   .value();
+		return policy::compile(written, {}, {},
+				       {.tables = file.tables(), .members = with.bind(written).value()})
+			.value();
+	}
+	bool swap(SelectorSets &with, policy::CompiledPolicy next)
+	{
+		if (!with.prepare_swap(next.resolved()))
+			return false;
+		with.activate(compiled.emplace(std::move(next)).resolved());
+		return true;
 	}
 	void follow()
 	{
-		if (!compiled || selectors.sync(compiled->resolved().get()).value())
-			compile(selectors);
-		selectors.recheck_all();
-		REQUIRE_FALSE(selectors.sync(compiled.value().resolved().get()).value());
+		if (!compiled || selectors.sync().value())
+			REQUIRE(swap(selectors, compile(selectors)));
+		REQUIRE_FALSE(selectors.sync().value());
 	}
+	// Gives the address `web` one of `state_count` states.
+	void put_state(unsigned state)
+	{
+		static constexpr std::array labels{",app=web,", ",app=db,", ",app=web,tier=edge,",
+						   ",app=other,"};
+		const SharedList list = list_of({text(web, "\tw\t", labels.at(state / 2))});
+		selectors.put({{"shop/east", state % 2 ? nullptr : list},
+			       {"stale:shop/east", state % 2 ? list : nullptr}});
+	}
+	static constexpr unsigned state_count = 8;
 	[[nodiscard]] std::string open_ports(const char *source) const
 	{
 		std::string open;
@@ -94,8 +110,73 @@ TEST_CASE_FIXTURE(Pods, "a start with stale members opens nothing under the pinn
 	restarted.put({{"stale:shop/east", current.at("shop/east")}});
 	REQUIRE(restarted.bind(written));
 	CHECK(open_ports(web).starts_with("13"));
-	compile(restarted);
+	REQUIRE(swap(restarted, compile(restarted)));
 	CHECK(open_ports(web) == "3");
+}
+
+TEST_CASE_FIXTURE(Pods, "a stale member keeps its denies between the swap and its return to its group")
+{
+	selectors.put(made_stale(current));
+	follow();
+	selectors.put({{"shop/east", current.at("shop/east")}, {"stale:shop/east", nullptr}});
+	REQUIRE(selectors.sync().value());
+	REQUIRE(swap(selectors, compile(selectors)));
+	CHECK(open_ports(web) == "3");
+}
+
+TEST_CASE_FIXTURE(Pods, "a policy is not swapped in if a member lost its alias during the compilation")
+{
+	for (const unsigned state : {0, 1, 0}) {
+		put_state(state);
+		follow();
+	}
+	policy::CompiledPolicy next = compile(selectors);
+	put_state(1);
+	REQUIRE_FALSE(selectors.sync().value());
+	CHECK_FALSE(swap(selectors, std::move(next)));
+	CHECK(swap(selectors, compile(selectors)));
+	CHECK(open_ports(web) == "3");
+}
+
+TEST_CASE_FIXTURE(Pods,
+		  "in any order of changes, compilations and swaps, an address has a state that it was given")
+{
+	model::SourceGroup edge = written.source_groups[0];
+	edge.id = "edge";
+	edge.priority = 1;
+	edge.sources.kubernetes.at(0).match_labels = {{"tier", "edge"}};
+	edge.rules = {edge.rules.at(2)};
+	edge.rules[0].match.destination_ports = {{3, 3}};
+	written.source_groups.push_back(edge);
+	std::vector<std::string> expected;
+	for (unsigned state = 0; state < state_count; state++) {
+		put_state(state);
+		follow();
+		expected.push_back(open_ports(web));
+	}
+	REQUIRE(std::set(expected.begin(), expected.end()).size() >= 6);
+
+	std::mt19937 random(1); // NOLINT(bugprone-random-generator-seed): the test must be repeatable
+	std::vector<std::string> possible{expected.back()}; // since the tables last had all changes
+	std::optional<policy::CompiledPolicy> next;
+	bool is_prepared = false;
+	for (int step = 0; step < 4000; step++) {
+		if (const unsigned state = random() % (3 * state_count); state < state_count) {
+			put_state(state);
+			possible.push_back(expected[state]);
+		} else if (state < 2 * state_count) {
+			if (!selectors.sync().value())
+				possible = {possible.back()};
+		} else if (!next) {
+			next = compile(selectors);
+		} else if (std::exchange(is_prepared, false)) {
+			selectors.activate(compiled.emplace(*std::exchange(next, {})).resolved());
+		} else if (is_prepared = selectors.prepare_swap(next->resolved()); !is_prepared) {
+			next.reset();
+		}
+		CAPTURE(step);
+		REQUIRE(std::ranges::contains(possible, open_ports(web)));
+	}
 }
 
 TEST_CASE_FIXTURE(Pods, "an allow of some requests denies all requests of a stale member to its host")
