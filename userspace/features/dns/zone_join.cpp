@@ -155,7 +155,7 @@ Result<> ZoneGateways::send_all(const Link &link, fabric::NodeId to)
 {
 	const names::Grants &grants = *grants_;
 	std::vector<std::string> batches(1);
-	grants.for_each([&, now_s = grants.now_s()](const names::Grant &grant) {
+	grants.scan([&, now_s = grants.now_s()](const names::Grant &grant) {
 		if (batches.back().size() >= names::GrantDelivery::batch_limit_bytes)
 			batches.emplace_back();
 		names::encode(grant.shifted(-now_s), batches.back());

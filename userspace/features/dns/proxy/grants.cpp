@@ -283,7 +283,11 @@ void Grants::scan(const std::function<void(Grant)> &visit) const
 std::vector<Grant> Grants::list(const std::optional<Address> &address, std::string_view name) const
 {
 	std::vector<Grant> found;
-	for_each([&](Grant grant) { found.push_back(std::move(grant)); }, address, name);
+	const auto add = [&](Grant grant) { found.push_back(std::move(grant)); };
+	if (address || !name.empty())
+		for_each(add, address, name);
+	else
+		scan(add);
 	return found;
 }
 
