@@ -17,6 +17,14 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
 	string(APPEND CMAKE_CXX_FLAGS_RELWITHDEBINFO " -Wno-array-bounds -Wno-maybe-uninitialized -Wno-stringop-overread")
 endif()
 
+# A sanitizer has to instrument the templates too, so its builds keep their own copies.
+if(NW_QUICK_BUILD AND NOT NW_SANITIZE)
+	add_library(nw_optimised_templates OBJECT ${CMAKE_CURRENT_LIST_DIR}/optimised_templates.cpp)
+	target_compile_options(nw_optimised_templates PRIVATE -O2)
+	add_link_options($<TARGET_OBJECTS:nw_optimised_templates>) # before the objects of the program
+	link_libraries($<TARGET_OBJECTS:nw_optimised_templates>) # for the dependency
+endif()
+
 # nw_optimised(TARGET): gives the target the precompiled headers, and optimises it in a quick build too.
 function(nw_optimised target)
 	if(NW_QUICK_BUILD)
