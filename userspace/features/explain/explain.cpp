@@ -261,13 +261,18 @@ void explain_unresolved(const names::NameRules &rules, const names::NameVerdict 
 
 // Resolves the name as the client would, and evaluates the packet to its first address unless it has one.
 // `other_names` are as in names::Attempt.
+Result<names::Probe> probe_of(const ExplainSources &sources, const std::string &name, const Address &client)
+{
+	return sources.dns ? sources.dns->probe({name, client.is_ipv4()}, client)
+			   : fail(ErrorKind::unavailable, "no policy is active yet");
+}
+
 Result<std::string> explain_by_name(const ExplainSources &sources, model::Packet packet,
-				    const std::string &name, const model::HttpCall *call,
+				    const std::string &name, const names::Probe &probe,
+				    const model::HttpCall *call,
 				    std::span<const std::string> other_names = {})
 {
 	const auto &[node, dns, sets, expired_rules, lacks_ca] = sources;
-	const auto probe = NW_TRY(dns ? dns->probe({name, packet.source.is_ipv4()}, packet.source)
-				      : fail(ErrorKind::unavailable, "no policy is active yet"));
 	const names::NameRules &rules = probe.policy->rules;
 	const bool is_resolved = !probe.addresses.empty();
 	if (is_resolved && packet.destination == model::placeholder_for(packet.source))
@@ -457,21 +462,21 @@ Result<std::string> explain_at_address(const ExplainSources &sources, model::Pac
 {
 	const NameLookup &dns = *sources.dns;
 	const std::vector<std::string> names = dns.names_at(packet);
+	const auto probe = NW_TRY(probe_of(sources, given.name, packet.source));
 	if (!given.is_shown.value_or(call || names::is_web_traffic(packet)))
-		return explain_by_name(sources, packet, given.name, call, names);
-	const auto probe = NW_TRY(dns.probe({given.name, packet.source.is_ipv4()}, packet.source));
+		return explain_by_name(sources, packet, given.name, probe, call, names);
 	const auto has_name = [&](const names::Grant &grant) { return grant.name == given.name; };
 	// A rule that denies the name does so at every address.
 	if (std::ranges::contains(probe.addresses, packet.destination) ||
 	    std::ranges::contains(names, given.name) ||
 	    (!probe.verdict.is_allowed && probe.verdict.is_by_name) ||
 	    std::ranges::any_of(dns.expired_grants(packet.destination, packet.source), has_name))
-		return explain_by_name(sources, packet, given.name, call);
+		return explain_by_name(sources, packet, given.name, probe, call);
 	if (given.is_shown && !names::has_any_resolver(probe.policy->rules, packet.source))
 		return explain_unresolved_name(sources, *probe.policy, {packet, given.name, call}, names);
 	// The client or the node resolves the name again.
 	packet.destination = model::placeholder_for(packet.source);
-	return explain_by_name(sources, packet, given.name, call);
+	return explain_by_name(sources, packet, given.name, probe, call);
 }
 
 } // namespace
@@ -496,8 +501,10 @@ Result<std::string> explain_packet(const ExplainSources &sources, const std::str
 	if (!hosts::looks_like_name(request.destination()))
 		return explain_by_address(sources, packet, sent);
 	const auto name = hosts::parse_name(request.destination());
-	return name ? explain_by_name(sources, packet, *name, sent)
-		    : fail(ErrorKind::invalid_argument, "destination: " + name.error().what);
+	if (!name)
+		return fail(ErrorKind::invalid_argument, "destination: " + name.error().what);
+	const auto probe = NW_TRY(probe_of(sources, *name, packet.source));
+	return explain_by_name(sources, packet, *name, probe, sent);
 }
 
 } // namespace neuwerk::daemon
