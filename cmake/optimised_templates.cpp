@@ -4,9 +4,11 @@
 #include <string>
 #include <vector>
 
+// NOLINTBEGIN(bugprone-std-namespace-modification): libstdc++ allows it, and no release has this file
 template class std::basic_string<char>;
 template class std::basic_string_view<char>;
 template class std::vector<std::string>;
+// NOLINTEND(bugprone-std-namespace-modification)
 
 // Never called. The compiler emits each function that it may not inline. Weak, because the file is linked
 // twice.

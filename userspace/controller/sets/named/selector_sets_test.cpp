@@ -57,7 +57,7 @@ struct Pods : TestTables {
 		REQUIRE_FALSE(selectors.sync().value());
 	}
 	// Gives the address `web` one of `state_count` states.
-	void put_state(unsigned state)
+	void put_state(std::size_t state)
 	{
 		static constexpr std::array labels{",app=web,", ",app=db,", ",app=web,tier=edge,",
 						   ",app=other,"};
@@ -65,7 +65,7 @@ struct Pods : TestTables {
 		selectors.put({{"shop/east", state % 2 ? nullptr : list},
 			       {"stale:shop/east", state % 2 ? list : nullptr}});
 	}
-	static constexpr unsigned state_count = 8;
+	static constexpr std::size_t state_count = 8;
 	[[nodiscard]] std::string open_ports(const char *source) const
 	{
 		std::string open;
@@ -149,7 +149,7 @@ TEST_CASE_FIXTURE(Pods,
 	edge.rules[0].match.destination_ports = {{3, 3}};
 	written.source_groups.push_back(edge);
 	std::vector<std::string> expected;
-	for (unsigned state = 0; state < state_count; state++) {
+	for (std::size_t state = 0; state < state_count; state++) {
 		put_state(state);
 		follow();
 		expected.push_back(open_ports(web));
@@ -161,7 +161,7 @@ TEST_CASE_FIXTURE(Pods,
 	std::optional<policy::CompiledPolicy> next;
 	bool is_prepared = false;
 	for (int step = 0; step < 4000; step++) {
-		if (const unsigned state = random() % (3 * state_count); state < state_count) {
+		if (const std::size_t state = random() % (3 * state_count); state < state_count) {
 			put_state(state);
 			possible.push_back(expected[state]);
 		} else if (state < 2 * state_count) {
