@@ -259,14 +259,15 @@ void explain_unresolved(const names::NameRules &rules, const names::NameVerdict 
 	answer["dns"].get_object()["only_cause"] = true;
 }
 
-// Resolves the name as the client would, and evaluates the packet to its first address unless it has one.
-// `other_names` are as in names::Attempt.
+// Resolves the name as the client would.
 Result<names::Probe> probe_of(const ExplainSources &sources, const std::string &name, const Address &client)
 {
 	return sources.dns ? sources.dns->probe({name, client.is_ipv4()}, client)
 			   : fail(ErrorKind::unavailable, "no policy is active yet");
 }
 
+// Evaluates the packet to the first address of the probe, unless it has one.
+// `other_names` are as in names::Attempt.
 Result<std::string> explain_by_name(const ExplainSources &sources, model::Packet packet,
 				    const std::string &name, const names::Probe &probe,
 				    const model::HttpCall *call,
