@@ -21,6 +21,8 @@ struct SetHooks {
 	std::function<Result<policy::SetBindings>(const model::Policy &)> bind = [](const model::Policy &) {
 		return policy::SetBindings();
 	};
+	// Returns the current feeds, and members that keep all aliases of the active policy.
+	std::function<policy::SetBindings()> bind_active = [] { return policy::SetBindings(); };
 	// Runs before a swap. False: the content of the sets has outdated the policy, so compile it again.
 	std::function<bool(std::shared_ptr<const policy::Resolved>)> prepare_swap = [](const auto &) {
 		return true;

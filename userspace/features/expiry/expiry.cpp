@@ -62,7 +62,7 @@ void Expiry::supervise()
 Result<pid_t> Expiry::launch(const policy::Resolved &resolved) const
 {
 	const PolicyCompiler &compiler = policy_.controller().compiler();
-	auto bindings = NW_TRY(compiler.sets.bind(resolved.written));
+	policy::SetBindings bindings = compiler.sets.bind_active();
 	const auto &dns = context_.config.of<DnsConfig>();
 	ExpiryJob job{.bpffs = context_.config.paths.bpffs,
 		      .run_directory = context_.config.paths.run,

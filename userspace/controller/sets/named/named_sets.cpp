@@ -36,6 +36,7 @@ NamedSets::NamedSets(Context &context, PolicyComponent &policy, AddressSets &set
 {
 	policy.controller().connect_sets({std::bind_front(&NamedSets::prepare, this),
 					  std::bind_front(&NamedSets::bind, this),
+					  [this] { return bind_with(selectors_.active_members()); },
 					  std::bind_front(&sets::SelectorSets::prepare_swap, &selectors_),
 					  std::bind_front(&NamedSets::on_active, this),
 					  std::bind_front(&NamedSets::check_lists, this)});
@@ -188,12 +189,15 @@ Result<policy::SetBindings> NamedSets::bind(const model::Policy &policy)
 		return fail(ErrorKind::invalid_argument,
 			    text("the Kubernetes sources name ", count,
 				 " namespaces and node lists: the limit is ", sets::scope_limit_count));
+	return selectors_.bind(policy).transform(std::bind_front(&NamedSets::bind_with, this));
+}
+
+policy::SetBindings NamedSets::bind_with(std::vector<policy::Members> members) const
+{
 	policy::SetBindings bindings = feeds()->bindings();
 	bindings.tables = tables();
-	return selectors_.bind(policy).transform([&](std::vector<policy::Members> &&members) {
-		bindings.members = std::move(members);
-		return std::move(bindings);
-	});
+	bindings.members = std::move(members);
+	return bindings;
 }
 
 Result<> NamedSets::check_lists(const model::Policy &policy)

@@ -67,6 +67,7 @@ private:
 	void restore();
 	[[nodiscard]] std::vector<std::string> prepare(const model::Policy &policy) const;
 	[[nodiscard]] Result<policy::SetBindings> bind(const model::Policy &policy);
+	[[nodiscard]] policy::SetBindings bind_with(std::vector<policy::Members> members) const;
 	[[nodiscard]] Result<> check_lists(const model::Policy &policy);
 	void on_active(std::shared_ptr<const policy::Resolved> resolved);
 	void await_compilation();

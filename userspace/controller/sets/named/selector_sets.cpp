@@ -225,6 +225,25 @@ Result<std::vector<policy::Members>> SelectorSets::bind(const model::Policy &pol
 	return all;
 }
 
+std::vector<policy::Members> SelectorSets::active_members() const
+{
+	const std::scoped_lock lock(mutex_);
+	if (!active_)
+		return {};
+	std::map<SetId, std::vector<Address>> examples;
+	for (const model::SourceAlias &each : active_->policy.aliases) {
+		std::vector<Address> &of_set = examples[each.set];
+		if (const auto example = active_->alias_examples.find(each.alias);
+		    example != active_->alias_examples.end())
+			of_set.push_back(example->second);
+	}
+	std::vector<policy::Members> all;
+	for (const auto &[selectors, combination] : combinations_)
+		if (const auto found = examples.find(combination.id); found != examples.end())
+			all.push_back({combination.id, selectors, std::move(found->second)});
+	return all;
+}
+
 Result<> SelectorSets::write(Combination &combination, std::span<const Address> addresses, bool adds)
 {
 	std::vector<Address> moved;

@@ -35,6 +35,9 @@ public:
 	// Creates the sets that the selectors of the policy need. An address that waits for an alias is a
 	// member in its old state and in its new one, because the policy is active before the address moves.
 	[[nodiscard]] Result<std::vector<policy::Members>> bind(const model::Policy &policy);
+	// Returns members with which a compilation gives every alias of the active policy again. An address
+	// can move to any of these aliases later, also to one that has no member now.
+	[[nodiscard]] std::vector<policy::Members> active_members() const;
 	// Call it before a swap. Returns false if an address has moved since bind() to a state for which
 	// `next` has no alias. Until activate(), addresses move only where `next` has an alias too.
 	[[nodiscard]] bool prepare_swap(SharedPolicy next);

@@ -124,6 +124,20 @@ TEST_CASE_FIXTURE(Pods, "a stale member keeps its denies between the swap and it
 	CHECK(open_ports(web) == "3");
 }
 
+TEST_CASE_FIXTURE(Pods,
+		  "a compilation for an expiry keeps the aliases that had no member when it was prepared")
+{
+	for (const unsigned state : {1, 0}) {
+		put_state(state);
+		follow();
+	}
+	const std::vector<policy::Members> members = selectors.active_members();
+	put_state(1);
+	REQUIRE_FALSE(selectors.sync().value());
+	compiled = policy::compile(written, {}, {}, {.tables = file.tables(), .members = members}).value();
+	CHECK(open_ports(web) == "3");
+}
+
 TEST_CASE_FIXTURE(Pods, "a policy is not swapped in if a member lost its alias during the compilation")
 {
 	for (const unsigned state : {0, 1, 0}) {
