@@ -4,13 +4,10 @@ Its root is an in-memory overlay over the host's, so changes do not reach the ho
 namespace cannot run are replaced by the stubs in stand_ins/.
 """
 import errno
-import fcntl
 import os
-import pty
 import re
 import select
 import shutil
-import struct
 import subprocess
 import termios
 import time
@@ -39,8 +36,10 @@ mount --rbind /dev dev
 rm -rf etc/neuwerk var/lib/neuwerk var/log/neuwerkd.log
 mkdir -p ".$3" machines run/netns etc/network/interfaces.d
 mount -t overlay tree -o "lowerdir=$3,upperdir=$1/tree,workdir=$1/tree-work" ".$3"
-mkdir -p ".$5/bin" # An overlay lacks the mounts below its folder, such as build/ in a Debian root.
-mount --bind -o ro "$5/bin" ".$5/bin"
+# An overlay lacks the mounts below its folder. In a Debian root, those are build/ and the compiler with its libstdc++.
+mount --mkdir --bind -o ro "$5/bin" ".$5/bin"
+cxx_library=$(realpath "$(ldd "$5/bin/neuwerkctl" | awk '/libstdc/ { print $3 }')")
+[ -e ".$cxx_library" ] || mount --mkdir --bind -o ro "${cxx_library%/*}" ".${cxx_library%/*}"
 mount --rbind "$6" machines
 cp "$4"/* usr/local/bin/
 [ -z "$2" ] || cp -a "$2/." .
@@ -110,10 +109,10 @@ class Machine:
 
 
 def in_terminal(command: list[str], enough: re.Pattern[str] | None, patience_s: float) -> Answer:
-    pid, terminal = pty.fork()
-    if pid == 0:
-        os.execvp(command[0], command)
-    fcntl.ioctl(terminal, termios.TIOCSWINSZ, struct.pack("HHHH", 50, 200, 0, 0))
+    terminal, device = os.openpty()
+    termios.tcsetwinsize(terminal, (50, 200))
+    process = subprocess.Popen(["setsid", "--ctty", *command], stdin=device, stdout=device, stderr=device)
+    os.close(device)
     try:
         text, is_ended = read_terminal(terminal, enough, patience_s)
         if not is_ended:
@@ -121,13 +120,13 @@ def in_terminal(command: list[str], enough: re.Pattern[str] | None, patience_s: 
             more, is_ended = read_terminal(terminal, None, 5)
             text += more
             if not is_ended or enough is None:
-                os.kill(pid, 9)
-                os.waitpid(pid, 0)
+                process.kill()
+                process.wait()
                 raise TimeoutError(f"still at work after {patience_s} s: {command[-1]}\n{as_shown(text)}")
-        _, status = os.waitpid(pid, 0)
+        process.wait()
     finally:
         os.close(terminal)
-    return Answer(as_shown(text), None if enough else os.waitstatus_to_exitcode(status))
+    return Answer(as_shown(text), None if enough else process.returncode)
 
 
 def read_terminal(terminal: int, enough: re.Pattern[str] | None, patience_s: float) -> tuple[bytes, bool]:
