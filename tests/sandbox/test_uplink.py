@@ -11,8 +11,16 @@ from lab.appliance import eventually, main
 from lab.hosts import FAR, TcpServer, UdpServer
 from workstation import TIMEOUT_S, WorkstationTest
 
-PORT, UPLOAD_BYTES = 7000, 3_000_000
+PORT = 7000
 CONNECT = f"import socket; peer = socket.create_connection(('{FAR}', {PORT}), 20)"
+# Sends until every buffer on the way is full, and prints the number of bytes.
+FILL = f"""{CONNECT}; peer.settimeout(0.5); count = 0
+try:
+    while True:
+        count += peer.send(bytes(65536))
+except TimeoutError:
+    print(count, flush=True)
+"""
 UDP = f"""import socket
 def exchange(data, port={PORT}):
     with socket.socket(type=socket.SOCK_DGRAM) as peer:
@@ -30,6 +38,7 @@ class Uplink(WorkstationTest):
     def sink(self):
         """Returns a queue with the size and the kind of end of each upload, and an event that lets the server read."""
         ends, may_read = queue.Queue(), threading.Event()
+        self.machine.run("sysctl", "net.ipv4.tcp_wmem=4096 16384 65536")  # The relay's socket must not take a whole upload.
 
         def serve(connection, _peer):
             may_read.wait(TIMEOUT_S)
@@ -46,15 +55,15 @@ class Uplink(WorkstationTest):
 
     def test_the_last_bytes_arrive_after_the_command_has_ended(self):
         ends, may_read = self.sink()
-        run = self.spawn(self.words("--allow", f"{FAR}:{PORT}", "--", "python3", "-c", f"{CONNECT}; peer.sendall(bytes({UPLOAD_BYTES})); print()"))
-        run.stdout.readline()
+        run = self.spawn(self.words("--allow", f"{FAR}:{PORT}", "--", "python3", "-c", FILL))
+        sent_bytes = int(run.stdout.readline())
         self.assertRaises(subprocess.TimeoutExpired, run.wait, 1)  # It waits for the server.
         may_read.set()
-        self.assertEqual((run.wait(TIMEOUT_S), ends.get(timeout=TIMEOUT_S)), (0, (UPLOAD_BYTES, "end")))
+        self.assertEqual((run.wait(TIMEOUT_S), ends.get(timeout=TIMEOUT_S)), (0, (sent_bytes, "end")))
 
     def test_an_upload_gets_a_reset_when_run_is_killed_before_it_has_arrived(self):
         ends, may_read = self.sink()
-        run = self.spawn(self.words("--allow", f"{FAR}:{PORT}", "--", "python3", "-uc", f"{CONNECT}; peer.sendall(bytes({UPLOAD_BYTES})); print(); input()"))
+        run = self.spawn(self.words("--allow", f"{FAR}:{PORT}", "--", "python3", "-c", f"{FILL}input()"))
         run.stdout.readline()
         run.kill()
         eventually(lambda: "neuwerkctl" not in self.machine.run("ss", "-Htnp").stdout, "the relay has ended")
