@@ -147,6 +147,11 @@ void add_finding(const Json &finding, const CommandPolicy &policy, const Json::A
 	if (denial.cause.empty() && has_protected_address(finding, policy))
 		denial.cause = "its address is on loopback or link-local, which no name opens";
 	apply_scope(denial);
+	for (const Json &port : finding["sample_ports"].items()) { // A request to the proxy has named them.
+		denials.push_back(denial);
+		denials.back().is_lookup = false;
+		denials.back().destination.port = static_cast<std::uint16_t>(port.number());
+	}
 	const Json::Array &requests = finding["sample_requests"].items();
 	if (requests.empty() || reason != "policy" || (denial.cause.empty() && !is_intercepted(rules, host)))
 		return denials.push_back(std::move(denial));

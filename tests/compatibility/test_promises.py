@@ -13,9 +13,10 @@ from reference_pages import Texts, rows
 HERE = Path(__file__).resolve().parent
 PREVIOUS, = (path.parent for path in HERE.glob("*/needed.txt"))
 TEXTS = texts_of(HERE.parent.parent)
-# The changelog names the metrics, which were always 0. No process of the previous release needs the two others.
+# The changelog names the metrics, which were always 0. No process of the previous release needs the others.
 REMOVED = {"rocksdb_num_running_compactions", "rocksdb_num_immutable_memtables", "neuwerk_threat_enrichment_requests_total",
-           "neuwerk_threat_enrichment_queue_depth", "Dataplane.Watch(WatchRequest)", "ProxySettings.further_egress_devices"}
+           "neuwerk_threat_enrichment_queue_depth", "Dataplane.Watch(WatchRequest)", "ProxySettings.further_egress_devices",
+           "ProxyQuery.parent_port"}
 
 
 def lines(path: Path) -> set[str]:

@@ -127,9 +127,7 @@ private:
 			},
 			[this] { return generation_.load(); },
 			[this](const proxy::Report &each) { report(each); },
-			[this](const Address &, const std::string &name, std::uint16_t, const auto &done) {
-				done(resolve(name));
-			},
+			[this](const proxy::Lookup &lookup, const auto &done) { done(resolve(lookup.name)); },
 			[this] {
 				clock_read_count_++;
 				return std::chrono::steady_clock::now() +

@@ -35,6 +35,13 @@ class CompanyProxy(WorkstationTest):
                     with self.subTest(spelling):
                         self.check_filtering(environment(spelling))
 
+    def test_the_option_for_a_denied_name_has_the_port_of_the_request(self):
+        self.enterContext(squid(self.internet, "http_access allow all", SQUID_HOSTS))
+        self.addCleanup(Origin(self.internet, 8080).close)
+        target, before = f"{OTHER_NAME}:8080", environment(SERVER)
+        self.assertEqual(offered(self.fetch([f"http://{target}"], before=before)[1]), [target])
+        self.assertEqual(self.fetch([f"http://{target}"], "--allow", target, before=before)[0], [0])
+
     def test_the_password_reaches_the_proxy_and_not_the_command(self):
         users = {"users": "ci:" + openssl("passwd", "-apr1", "p@ss-word")}
         log = self.enterContext(squid(self.internet, PASSWORD_SETTINGS, SQUID_HOSTS | users))

@@ -69,6 +69,7 @@ class AccessLog(ServiceTest):
             for host in (f"{mode}.test", SERVER, NAME):
                 self.curl(f"http://{host}/", "-x", "10.0.0.1:3128", address=None)
             self.record(f"dns_{kind}", hostname=f"{mode}.test", rule_name="ads")
+            self.finding(finding_type="dns_deny", hostname=f"{mode}.test", count=1, sample_ports=[80])
             self.record(kind, group_name=mode, destination_address=FAR, hostname=NAME, hostname_source="observed", packets=1)
             for wanted in {"dst_ip": FAR, "sni": NAME, "fqdn": NAME}, {"dst_ip": SERVER, "fqdn": None}:
                 self.finding(finding_type="l4_deny", source_group=mode, audited=mode == "audit", count=1, **wanted)

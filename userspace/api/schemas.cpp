@@ -343,8 +343,9 @@ std::vector<Schema> all_schemas()
 "sample_src_ips": {"type": "array", "items": {"type": "string"}, "maxItems": 8},
 "sample_workloads": {"type": "array", "items": {"type": "string"}, "maxItems": 8, "description": "namespace/pod or node/name; absent without a Kubernetes source"},
 "sample_requests": {"type": "array", "items": {"type": "string"}, "maxItems": 32, "description": "the method and path of denied HTTP requests; absent without any"},
+"sample_ports": {"type": "array", "items": {"type": "integer"}, "maxItems": 32, "description": "of a dns_deny: the ports that clients sent with the name to the explicit proxy port; absent without any"},
 "audited": {"type": "boolean", "description": "allowed, although a rule in audit mode denies it"}
-}, "optional": ["reason", "detail", "resolved_ip", "sample_workloads", "sample_requests", "fqdn_resolved_by"]})"},
+}, "optional": ["reason", "detail", "resolved_ip", "sample_workloads", "sample_requests", "sample_ports", "fqdn_resolved_by"]})"},
 		{"AuditFindings", R"({"type": "object", "properties": {
 "items": {"type": "array", "items": {"$ref": "#/components/schemas/AuditFinding"}},
 "partial": {"type": "boolean"},

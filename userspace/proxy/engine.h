@@ -101,6 +101,14 @@ struct Report {
 	bool is_first_packet_denial = false;
 };
 
+// A server that a client has named on the explicit port.
+struct Lookup {
+	Address client;
+	std::string name;
+	std::uint16_t port;
+	bool is_address_optional; // A parent proxy connects, so only a rule can need the address.
+};
+
 // One request or tunnel that has ended, for the access log.
 struct RequestRecord {
 	const model::Packet &packet;
@@ -145,10 +153,7 @@ struct Dependencies {
 	// Gets every denial and audited denial, and each allowed request or relayed connection.
 	std::function<void(const Report &)> report;
 	using Resolved = std::function<void(Resolution)>;
-	// `parent_port` is the server's port if only a rule can need the address, and otherwise 0.
-	std::function<void(const Address &client, const std::string &name, std::uint16_t parent_port,
-			   Resolved done)>
-		resolve;
+	std::function<void(Lookup lookup, Resolved done)> resolve;
 	std::function<Instant()> now = std::chrono::steady_clock::now; // for timeouts
 	std::function<std::uint32_t()> sets_version = [] { return 0; };
 	// The destination of `packet` is the server. A parent proxy is reached by the host's own route.

@@ -79,11 +79,10 @@ Admission Route::start(Authority target, Exchange *exchange)
 	stage_ = Stage::resolving;
 	deadline_ = worker_.now() + resolve_timeout;
 	resolved_.reset();
-	worker_.shared.dependencies.resolve(gate_.client(), target_.host,
-					    can_do_without_address(exchange) ? target_.port : 0,
-					    worker_.callback<Resolution>(owner_, [this](Resolution found) {
-						    resolved_ = std::move(found);
-					    }));
+	worker_.shared.dependencies.resolve(
+		{gate_.client(), target_.host, target_.port, can_do_without_address(exchange)},
+		worker_.callback<Resolution>(owner_,
+					     [this](Resolution found) { resolved_ = std::move(found); }));
 	return pending();
 }
 

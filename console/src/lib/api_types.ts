@@ -322,6 +322,12 @@ export interface AuditFinding {
 	 */
 	sample_requests?: string[];
 	/**
+	 * of a dns_deny: the ports that clients sent with the name to the explicit proxy port; absent without any
+	 *
+	 * @maxItems 32
+	 */
+	sample_ports?: number[];
+	/**
 	 * allowed, although a rule in audit mode denies it
 	 */
 	audited: boolean;

@@ -142,10 +142,11 @@ Result<> Dns::swap_policy(const PolicySwap &swap, const std::function<Result<>()
 }
 
 void Dns::resolve(const names::Question &question, const Address &client, const DnsServer::Resolved &done,
-		  std::uint16_t parent_port)
+		  names::ProxiedServer server)
 {
-	const bool may_be_closed = parent_port == NW_PORT_HTTPS && !config_.resolvers.closed_doh.empty();
-	server_.resolve(question, client, done, may_be_closed ? 0 : parent_port);
+	if (server.port == NW_PORT_HTTPS && !config_.resolvers.closed_doh.empty())
+		server.is_address_optional = false; // It may be that of a closed resolver.
+	server_.resolve(question, client, done, server);
 }
 
 std::vector<Endpoint> Dns::listeners() const

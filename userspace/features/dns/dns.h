@@ -34,9 +34,8 @@ public:
 					   const std::function<Result<>()> &activate) override;
 
 	// Resolves a name for a client, as if that client had asked. Safe from every thread.
-	// names::Proxy::resolve() explains `parent_port`.
 	void resolve(const names::Question &question, const Address &client, const DnsServer::Resolved &done,
-		     std::uint16_t parent_port = 0);
+		     names::ProxiedServer server = {});
 	// Returns the endpoints on which the proxy should listen now. Safe from every thread.
 	[[nodiscard]] std::vector<Endpoint> listeners() const;
 	// These carry grants to the other node of a pair. Their times count from now, so the clocks may

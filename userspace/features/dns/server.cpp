@@ -127,11 +127,11 @@ void DnsServer::refresh(const std::vector<names::Question> &questions)
 }
 
 void DnsServer::resolve(const names::Question &question, const Address &client, const Resolved &done,
-			std::uint16_t parent_port)
+			names::ProxiedServer server)
 {
 	const std::lock_guard lock(mutex_);
 	if (service_)
-		service_->resolve(client, question, done, parent_port);
+		service_->resolve(client, question, done, server);
 	else
 		done(fail(ErrorKind::unavailable, "the DNS proxy is not running; see dns.upstreams"));
 }

@@ -32,7 +32,7 @@ public:
 	// `done` runs on the proxy's thread, or at once with an error if the proxy is not running.
 	using Resolved = std::function<void(const Result<names::Probe> &)>;
 	void resolve(const names::Question &question, const Address &client, const Resolved &done,
-		     std::uint16_t parent_port);
+		     names::ProxiedServer server);
 	// These two return nullopt if the proxy is not running.
 	[[nodiscard]] std::optional<std::string> upstream_problems() const;
 	[[nodiscard]] std::optional<names::Probe> probe(const names::Question &question,

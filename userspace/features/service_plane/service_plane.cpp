@@ -299,12 +299,11 @@ void ServicePlane::on_reset(const Endpoint &client, const Endpoint &destination)
 void ServicePlane::resolve(const v1::ProxyQuery &query)
 {
 	const Address client = parse_address(query.client()).value_or(Address());
-	dns_.resolve(
-		{query.name(), client.is_ipv4()}, client,
-		[this, id = query.id()](const Result<names::Probe> &result) {
-			runner_->answer(answer_of(id, result));
-		},
-		static_cast<std::uint16_t>(query.parent_port()));
+	dns_.resolve({query.name(), client.is_ipv4()}, client,
+		     [this, id = query.id()](const Result<names::Probe> &result) {
+			     runner_->answer(answer_of(id, result));
+		     },
+		     {static_cast<std::uint16_t>(query.port()), query.is_address_optional()});
 }
 
 std::string ServicePlane::fault() const

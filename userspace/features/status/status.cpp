@@ -237,7 +237,7 @@ void Status::set_proxy_admission(v1::AdmissionStatus status)
 void Status::add_finding(const telemetry::DeniedQuery &denial)
 {
 	observer_->on_name_denied({denial.name, denial.group, denial.rule, denial.client, denial.type,
-				   denial.generation, denial.is_audited});
+				   denial.generation, denial.is_audited, denial.server_port});
 }
 
 void Status::add_answer(const telemetry::AnsweredQuery &query)

@@ -172,16 +172,14 @@ void Outbox::add(v1::Event event)
 	*batch_.add_events() = std::move(event);
 }
 
-void Outbox::resolve(const Address &client, const std::string &name, std::uint16_t parent_port,
-		     Dependencies::Resolved done)
+void Outbox::resolve(Lookup lookup, Dependencies::Resolved done)
 {
 	std::unique_lock lock(mutex_);
 	if (queries_.size() >= query_limit_count) {
 		lock.unlock();
 		return done({.problem = "too many names are being resolved"});
 	}
-	queries_.emplace(++last_id_,
-			 Query{client, name, parent_port, std::move(done), clock_.now() + query_timeout});
+	queries_.emplace(++last_id_, Query{std::move(lookup), std::move(done), clock_.now() + query_timeout});
 	has_work_.notify_all();
 }
 
@@ -211,9 +209,11 @@ v1::ProxyBatch Outbox::take(Duration wait)
 	     ++each) {
 		v1::ProxyQuery &query = *batch_.add_queries();
 		query.set_id(each->first);
-		query.set_client(format_address(each->second.client));
-		query.set_name(bounded_text(each->second.name));
-		query.set_parent_port(each->second.parent_port);
+		const Lookup &lookup = each->second.lookup;
+		query.set_client(format_address(lookup.client));
+		query.set_name(bounded_text(lookup.name));
+		query.set_port(lookup.port);
+		query.set_is_address_optional(lookup.is_address_optional);
 	}
 	return std::exchange(batch_, {});
 }

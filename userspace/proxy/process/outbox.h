@@ -34,8 +34,7 @@ public:
 	void report(const Report &report);
 	void log(const RequestRecord &record);
 	void add(v1::Event event);
-	void resolve(const Address &client, const std::string &name, std::uint16_t parent_port,
-		     Dependencies::Resolved done);
+	void resolve(Lookup lookup, Dependencies::Resolved done);
 
 	// Returns everything collected, after `wait` or as soon as there is a query or a full batch.
 	[[nodiscard]] v1::ProxyBatch take(Duration wait);
@@ -50,9 +49,7 @@ public:
 
 private:
 	struct Query {
-		Address client;
-		std::string name;
-		std::uint16_t parent_port;
+		Lookup lookup;
 		Dependencies::Resolved done;
 		Instant deadline;
 	};

@@ -29,7 +29,7 @@ struct Fixture {
 	}
 	void resolve()
 	{
-		outbox.resolve(connection.packet.source, "a.test", 0,
+		outbox.resolve({connection.packet.source, "a.test", 443, false},
 			       [this](Resolution result) { results.push_back(std::move(result)); });
 	}
 };

@@ -16,6 +16,7 @@ struct DeniedQuery {
 	std::uint16_t type;
 	std::uint32_t generation;
 	bool is_audited;
+	std::uint16_t server_port = 0; // if the client has sent the name to the explicit proxy port
 };
 
 // The proxy replies to a query, whatever its verdict.

@@ -56,6 +56,8 @@ json::object object_of(const Finding &finding)
 		object["sample_requests"] = json::value_from(finding.sample_requests);
 	if (!finding.fqdn_resolved_by.empty())
 		object["fqdn_resolved_by"] = json::value_from(finding.fqdn_resolved_by);
+	if (!finding.sample_ports.empty())
+		object["sample_ports"] = json::value_from(finding.sample_ports);
 	if (!finding.reason.empty())
 		object["reason"] = finding.reason;
 	if (!finding.reason.empty() || !finding.detail.empty())
@@ -76,10 +78,10 @@ std::string text_if_present(const json::object &object, const char *key)
 	return object.contains(key) ? text_of(object, key).value_or("") : "";
 }
 
-std::vector<std::string> texts_if_present(const json::object &object, const char *key)
+template <typename Item = std::string>
+std::vector<Item> list_if_present(const json::object &object, const char *key)
 {
-	return object.contains(key) ? json::value_to<std::vector<std::string>>(object.at(key))
-				    : std::vector<std::string>();
+	return object.contains(key) ? json::value_to<std::vector<Item>>(object.at(key)) : std::vector<Item>();
 }
 
 std::optional<std::uint32_t> number_of(const json::object &object, const char *key)
@@ -115,9 +117,18 @@ Finding finding_of(const json::object &object)
 		.resolved_ip = text_if_present(object, "resolved_ip"),
 		.reason = text_if_present(object, "reason"),
 		.detail = text_if_present(object, "detail"),
-		.sample_workloads = texts_if_present(object, "sample_workloads"),
-		.sample_requests = texts_if_present(object, "sample_requests"),
-		.fqdn_resolved_by = texts_if_present(object, "fqdn_resolved_by")};
+		.sample_workloads = list_if_present(object, "sample_workloads"),
+		.sample_requests = list_if_present(object, "sample_requests"),
+		.fqdn_resolved_by = list_if_present(object, "fqdn_resolved_by"),
+		.sample_ports = list_if_present<std::uint16_t>(object, "sample_ports")};
+}
+
+template <typename Item>
+void add_samples(std::vector<Item> &into, const std::vector<Item> &from, std::size_t limit_count)
+{
+	for (const Item &item : from)
+		if (into.size() < limit_count && !std::ranges::contains(into, item))
+			into.push_back(item);
 }
 
 std::string folded_or(const std::optional<std::string> &field, std::string_view otherwise)
@@ -199,10 +210,8 @@ void merge(Finding &into, const Finding &from)
 		    std::cmp_less(std::ranges::count(kept, family_of(request), family_of),
 				  family_sample_count))
 			kept.push_back(request);
-	for (const std::string &workload : from.sample_workloads)
-		if (into.sample_workloads.size() < source_sample_count &&
-		    std::ranges::count(into.sample_workloads, workload) == 0)
-			into.sample_workloads.push_back(workload);
+	add_samples(into.sample_workloads, from.sample_workloads, source_sample_count);
+	add_samples(into.sample_ports, from.sample_ports, port_sample_count);
 	for (const std::string &source : from.sample_src_ips)
 		if (into.sample_src_ips.size() < source_sample_count &&
 		    std::ranges::find(into.sample_src_ips, source) == into.sample_src_ips.end())

@@ -8,7 +8,7 @@
 
 namespace neuwerk::observe {
 
-inline constexpr std::size_t source_sample_count = 8;
+inline constexpr std::size_t source_sample_count = 8, port_sample_count = 32;
 // A finding keeps few requests of one family, so that a busy directory hides no other request.
 inline constexpr std::size_t request_sample_count = 32, family_sample_count = 4;
 

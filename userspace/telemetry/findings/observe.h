@@ -49,6 +49,8 @@ struct Finding {
 	std::vector<std::string> sample_requests = {};  // such as "GET /a"; see finding.h
 	// Those of sample_src_ips that have resolved `fqdn`. For the others it is only a name of the address.
 	std::vector<std::string> fqdn_resolved_by = {};
+	// Of a dns_deny: the servers' ports that clients have sent with the name to the explicit proxy port.
+	std::vector<std::uint16_t> sample_ports = {};
 };
 
 // Denials with the same key are one finding. API clients see the key in `audit_links`.
@@ -126,6 +128,7 @@ public:
 		std::uint16_t query_type;
 		std::uint32_t generation;
 		bool is_audited;
+		std::uint16_t server_port = 0; // if it is known
 	};
 	void on_name_denied(const NameDenial &denial);
 	// Tells which addresses a client has received. `query` need not be a denial.

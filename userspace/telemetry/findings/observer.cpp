@@ -352,6 +352,8 @@ Finding Observer::State::finding_of(const NameDenial &denial) const
 			.audited = denial.is_audited,
 			.sample_workloads = workloads_of(options, denial.client, Instant::max())};
 	finding.first_seen_s = finding.last_seen_s = options.now_ms() / 1000;
+	if (denial.server_port != 0)
+		finding.sample_ports = {denial.server_port};
 	if (options.policy_of)
 		std::tie(finding.revision, finding.policy_id, finding.enforced_since) =
 			options.policy_of(denial.generation);

@@ -552,3 +552,31 @@ TEST_CASE_FIXTURE(Place, "the names of a shared address divide its count")
 	for (const Finding &finding : found)
 		CHECK(finding.count == (finding.fqdn == "a.test" ? 10 : 13));
 }
+
+TEST_CASE("a denied name is one finding, which keeps the first 32 ports that proxy clients have asked for")
+{
+	Place place;
+	const auto deny = [](Observer &observer, std::uint16_t port) {
+		observer.on_name_denied(
+			{"a.test", "clients", "", parse_address("10.0.0.5").value(), 1, 7, false, port});
+	};
+	{
+		const auto observer = place.open();
+		deny(*observer, 0);
+		CHECK(all(*observer).at(0).sample_ports.empty());
+		deny(*observer, 8443);
+		deny(*observer, 8443);
+		REQUIRE(observer->flush());
+	}
+	const auto observer = place.open();
+	std::vector<std::uint16_t> expected{8443};
+	for (std::uint16_t port = 1; port <= 40; port++) {
+		deny(*observer, port);
+		if (port < 32)
+			expected.push_back(port);
+	}
+	const std::vector<Finding> found = all(*observer);
+	REQUIRE(found.size() == 1);
+	CHECK(found[0].count == 43);
+	CHECK(found[0].sample_ports == expected);
+}

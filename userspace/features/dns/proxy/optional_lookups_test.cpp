@@ -14,17 +14,16 @@ constexpr Duration short_wait = OptionalLookups::short_timeout, full_wait = 2s;
 struct ParentWorld : World {
 	// Returns how long the lookup took. With an address, the upstream answers after `delay`.
 	Duration look_up(const std::string &name, std::optional<Address> address = {}, Duration delay = {},
-			 std::uint16_t parent_port = 80)
+			 bool is_address_optional = true)
 	{
 		const Instant begin = time;
 		Duration took = Duration::max();
-		proxy->resolve(
-			app, {name, true},
-			[&](Probe probe) {
-				took = time - begin;
-				result = std::move(probe);
-			},
-			parent_port);
+		proxy->resolve(app, {name, true},
+			       [&](Probe probe) {
+				       took = time - begin;
+				       result = std::move(probe);
+			       },
+			       {80, is_address_optional});
 		wait(delay);
 		if (address)
 			answer(Sent(sent.back()), {address_record(name, *address, 1)});
@@ -47,7 +46,7 @@ TEST_CASE_FIXTURE(ParentWorld, "a name waits for a silent upstream once, and new
 	CHECK(look_up("b.example") == full_wait);
 	CHECK(look_up("c.example") == full_wait);
 	CHECK(look_up("d.example") == short_wait);
-	CHECK(look_up("d.example", {}, {}, 0) == full_wait);
+	CHECK(look_up("d.example", {}, {}, false) == full_wait);
 	CHECK(look_up("denied.test") == 0s);
 	CHECK_FALSE(result.is_allowed());
 	wait(OptionalLookups::memory);

@@ -27,7 +27,7 @@ public:
 	explicit Core(Dependencies given);
 	bool receive(const Client &client, std::string_view message);
 	void probe(const Address &client, const Question &question, Client::Role role,
-		   std::function<void(Probe)> on_result, std::uint16_t parent_port = 0);
+		   std::function<void(Probe)> on_result, ProxiedServer server = {});
 	void refresh(const Question &question);
 	void tick();
 	[[nodiscard]] Counts counts() const;
@@ -129,10 +129,13 @@ bool Proxy::Core::receive(const Client &client, std::string_view message)
 }
 
 void Proxy::Core::probe(const Address &client, const Question &question, Client::Role role,
-			std::function<void(Probe)> on_result, std::uint16_t parent_port)
+			std::function<void(Probe)> on_result, ProxiedServer server)
 {
 	follow_policy();
-	const Client sender{.endpoint = {client}, .source_id = ++last_probe_id_, .role = role};
+	const Client sender{.endpoint = {client},
+			    .source_id = ++last_probe_id_,
+			    .role = role,
+			    .server_port = server.port};
 	probes_[sender.source_id] = std::move(on_result);
 	const Query query = own_query(question.name, question.is_ipv4 ? type::a : type::aaaa);
 	Case asked{{}, sender, query};
@@ -140,9 +143,9 @@ void Proxy::Core::probe(const Address &client, const Question &question, Client:
 		return refuse(asked, Reason::rate_limited, Rcode::servfail,
 			      {{ExtendedError::other, "this client asks too often"}});
 	handle(asked);
-	if (parent_port != 0 && probes_.contains(sender.source_id) &&
+	if (server.is_address_optional && probes_.contains(sender.source_id) &&
 	    optional_lookups.expects_silence(query, deps.wire.now()) &&
-	    !policy_->rules.needs_address(client, query.name, parent_port))
+	    !policy_->rules.needs_address(client, query.name, server.port))
 		optional_lookups.shorten({sender, query}, deps.wire.now());
 }
 
@@ -310,7 +313,8 @@ void Proxy::Core::report(const Case &asked, const NameVerdict &by)
 					      policy_->rules.rule_name(by.group, by.rule),
 					      asked.query.type,
 					      policy_->generation,
-					      by.is_allowed};
+					      by.is_allowed,
+					      asked.client.server_port};
 	});
 }
 
@@ -543,9 +547,9 @@ void Proxy::probe(const Address &client, const Question &question, std::function
 }
 
 void Proxy::resolve(const Address &client, const Question &question, std::function<void(Probe)> on_result,
-		    std::uint16_t parent_port)
+		    ProxiedServer server)
 {
-	core_->probe(client, question, Client::Role::lookup, std::move(on_result), parent_port);
+	core_->probe(client, question, Client::Role::lookup, std::move(on_result), server);
 }
 
 void Proxy::refresh(const Question &question)

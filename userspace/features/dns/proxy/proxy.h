@@ -95,10 +95,8 @@ public:
 	// Resolves the name as if the client had asked. It creates no grant or finding.
 	void probe(const Address &client, const Question &question, std::function<void(Probe)> on_result);
 	// The same with all effects of a client's query: grants, records, counters and the rate limit.
-	// `parent_port` is the server's port if a parent proxy can connect without an address, and otherwise
-	// 0. Such a lookup may end early (optional_lookups.h), unless a rule needs the address.
 	void resolve(const Address &client, const Question &question, std::function<void(Probe)> on_result,
-		     std::uint16_t parent_port = 0);
+		     ProxiedServer server = {});
 	void refresh(const Question &question); // from Grants::take_refreshes, or a Prefetcher
 	void on_broken(ChannelId channel);
 	void on_delivered(Ticket ticket, bool is_confirmed); // from the listener of the Zone

@@ -22,6 +22,15 @@ struct Client {
 		chase
 	}; // The proxy sends all but the first.
 	Role role = Role::client;
+	std::uint16_t server_port = 0; // of a lookup for the explicit proxy port
+};
+
+// What a client of the explicit proxy port wants from the name that it has sent.
+struct ProxiedServer {
+	std::uint16_t port = 0;
+	// A parent proxy connects. The lookup may end early (optional_lookups.h), unless a rule needs the
+	// address.
+	bool is_address_optional = false;
 };
 
 using ChannelId = std::uint64_t; // the proxy's id for a connected socket

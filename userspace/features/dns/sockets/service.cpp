@@ -345,9 +345,9 @@ std::future<Probe> Service::probe(const Address &client, const Question &questio
 }
 
 void Service::resolve(const Address &client, const Question &question,
-		      const std::function<void(Probe)> &on_result, std::uint16_t parent_port)
+		      const std::function<void(Probe)> &on_result, ProxiedServer server)
 {
-	loop_->with_proxy([&](Proxy &proxy) { proxy.resolve(client, question, on_result, parent_port); });
+	loop_->with_proxy([&](Proxy &proxy) { proxy.resolve(client, question, on_result, server); });
 }
 
 void Service::refresh(const std::vector<Question> &questions)

@@ -42,7 +42,7 @@ public:
 	[[nodiscard]] std::future<Probe> probe(const Address &client, const Question &question);
 	// As in Proxy. `on_result` runs on the service's thread.
 	void resolve(const Address &client, const Question &question,
-		     const std::function<void(Probe)> &on_result, std::uint16_t parent_port = 0);
+		     const std::function<void(Probe)> &on_result, ProxiedServer server = {});
 	void refresh(const std::vector<Question> &questions);
 
 	struct Status {
