@@ -5,7 +5,7 @@ from contextlib import ExitStack
 from dataclasses import dataclass, field
 
 from . import first_tier
-from .commands import BUILD, ROOT
+from .commands import BUILD
 from .runner import Batch, Runner
 
 Action = Callable[[Runner], None]
@@ -85,11 +85,6 @@ def doctest_halves(program: str, pattern: str) -> Action:
             runner.check(*words, f"--test-case-exclude={pattern}")
             runner.report.check(f"{program} {pattern}", runner.commands.succeeds(matching))
     return action
-
-
-def raft_mutants(part: int, part_count: int) -> Action:
-    names = sorted(script.stem for script in ROOT.glob("tests/simulator/mutants/*.sed") if not script.stem.startswith(("leaderless", "pair")))
-    return command("tests/simulator/run-mutants", *names[part - 1::part_count])
 
 
 def rolling_upgrade(runner: Runner) -> None:

@@ -7,7 +7,7 @@ from pathlib import Path
 from .machine import CACHE
 from .shards import Stage
 
-OVERDUE_MINUTES = 40  # at the start of a rotation, for the shards that ran least recently: a tenth of all shards
+OVERDUE_MINUTES = 40  # at the start of a rotation, for the shards that ran least recently: at least a tenth of all shards
 TURN_MINUTES = 20  # A shard that has had this long counts as run, also if it was cut off.
 HISTORY = CACHE / "shards"  # The modification time of each empty file is that shard's last run.
 

@@ -4,7 +4,7 @@ from functools import partial
 from typing import NamedTuple
 
 from . import debian_13, first_tier, fuzzing, sanitizers
-from .actions import Action, Soak, command, doctest_halves, images, in_generic_mode, in_parallel, raft_mutants, rolling_upgrade
+from .actions import Action, Soak, command, doctest_halves, images, in_generic_mode, in_parallel, rolling_upgrade
 from .commands import ROOT
 
 
@@ -27,6 +27,7 @@ PARSERS = ("tests/fuzz/", "bpf/path/", *(f"userspace/{module}/" for module in (
     "base", "policy", "dataplane/requests", "features/dns", "proxy/protocols", "store/identity", "cluster",
     "api/http", "api/handling", "controller/config")))
 AWS_TESTS = sorted(program.stem.replace("test_", "aws_", 1) for program in ROOT.glob("tests/aws/test_*.py"))
+RAFT_MUTANTS = sorted(script.stem for script in ROOT.glob("tests/simulator/mutants/*.sed") if not script.stem.startswith(("leaderless", "pair")))
 # These run in native mode in the first tier. The tests of AF_XDP queues and of a dead poller apply only to that mode.
 PACKET_TESTS = [
     *(f"e2e_{name}" for name in ("admission", "blocks", "both_forms", "closing", "explain", "first_burst", "flow_growth", "fragments",
@@ -38,7 +39,7 @@ PACKET_TESTS = [
 
 TIDY = Stage("tidy", command("scripts/tidy"), 1)
 TERRAFORM = Stage("terraform", command("scripts/lib/check_terraform.sh", packages="aws"), 1)
-SYSTEM_PARTS = Stage("system-parts", debian_13.system_parts, 10)
+SYSTEM_PARTS = Stage("system-parts", debian_13.system_parts, 3)
 # These mostly wait or use one core, so shards run several of them at a time. Each is also a stage of its own.
 PARTS = [
     Stage("soak-fabric-split", Soak(["fabric_state"], environment={"NW_CASES": "Caches.*"}), 11, FABRIC),
@@ -70,14 +71,14 @@ def parallel(name: str, minutes: int, background: Sequence[str], in_turn: Sequen
 
 SHARDS = [
     Stage("variants-local", partial(first_tier.variants, in_qemu=False), 8, (*CODE, "tests/")),
-    Stage("variants-qemu", partial(first_tier.variants, in_qemu=True), 6, (*CODE, "tests/qemu/", "tests/lab/")),
+    Stage("variants-qemu", partial(first_tier.variants, in_qemu=True), 2, (*CODE, "tests/qemu/", "tests/lab/")),
     Stage("asan-unit", sanitizers.asan_unit, 12, CODE),
     Stage("asan-live", sanitizers.asan_live, 3, CODE),
     Stage("tsan-unit", sanitizers.tsan_unit, 4, ("userspace/",)),
     Stage("tsan-proxy", sanitizers.tsan_proxy, 3, ("userspace/proxy/", "userspace/policy/inspection/")),
     Stage("tsan-poller", sanitizers.tsan_poller, 3, ("userspace/dataplane/",)),
     Stage("upgrade", rolling_upgrade, 5, CODE),
-    parallel("parallel-1", 12, ["fabric-split", "appliance"], ["fabric-loss", "logins", "releases"]),
+    parallel("parallel-1", 11, ["fabric-split", "appliance"], ["fabric-loss", "logins", "releases"]),
     parallel("parallel-2", 7, ["distribution", "cluster"], ["host", "capture", "suggest"]),
     parallel("parallel-3", 10, ["fleet"], ["dns"]),
     Stage("fuzz", fuzzing.fuzz, 4, PARSERS),
@@ -92,14 +93,14 @@ SHARDS = [
           ("bpf/", "userspace/dataplane/", "userspace/proxy/", "tests/transparency/")),
     Stage("soak-fairness", Soak(["e2e_fairness"], environment={"NW_FLOOD_SECONDS": "20"}), 3, ("bpf/", "userspace/dataplane/")),
     Stage("soak-cards", Soak(["qemu_cards"], packages="image-test"), 8, ("bpf/", "userspace/dataplane/", "tests/qemu/")),
-    Stage("generic", in_generic_mode(*PACKET_TESTS), 6, ("bpf/", "userspace/dataplane/")),
-    Stage("mutants-policy", command("tests/properties/run-mutants"), 6, ("userspace/policy/", "tests/properties/")),
-    Stage("mutants-nat", command("tests/properties/run-mutants", "--nat"), 6, ("userspace/dataplane/flows/",)),
-    *(Stage(f"mutants-raft-{part}", raft_mutants(part, 2), 10, (*RAFT, "tests/simulator/")) for part in (1, 2)),
+    Stage("generic", in_generic_mode(*PACKET_TESTS), 3, ("bpf/", "userspace/dataplane/")),
+    Stage("mutants-policy", command("tests/properties/run-mutants"), 7, ("userspace/policy/", "tests/properties/")),
+    Stage("mutants-nat", command("tests/properties/run-mutants", "--nat"), 2, ("userspace/dataplane/flows/",)),
+    Stage("mutants-raft", command("tests/simulator/run-mutants", *RAFT_MUTANTS), 4, (*RAFT, "tests/simulator/")),
     Stage("mutants-pair", command("tests/simulator/run-mutants", "pair"), 2, ("userspace/dataplane/sharing/", "tests/pair/")),
     Stage("soak-pair", Soak(["pair_simulator_test", "pair_connections", "pair_connections_variants"]), 4,
           ("userspace/dataplane/sharing/", "userspace/features/pair/", "tests/pair/")),
-    Stage("soak-availability", Soak(["pair_availability"], environment={"NW_CASES": "*_at_both", "NW_OMITTED_CASES": "*_and_*"}), 8,
+    Stage("soak-availability", Soak(["pair_availability"], environment={"NW_CASES": "*_at_both", "NW_OMITTED_CASES": "*_and_*"}), 7,
           ("userspace/features/pair/", "tests/pair/")),
     Stage("soak-zone", Soak(["ecmp_availability"]), 9, ("userspace/features/dns/", "userspace/features/balancer/", "userspace/packaging/ecmp/", "tests/ecmp/")),
     Stage("mutants-leaderless", command("tests/simulator/run-mutants", "leaderless"), 3, ("userspace/cluster/leaderless/", "tests/leaderless/")),
@@ -119,19 +120,20 @@ SHARDS = [
     Stage("soak-console-forms", Soak(["console_forms", "console_form_edits", "console_clients"]), 6, ("console/", "tests/console/")),
     Stage("soak-clients", Soak(["names_real_clients", "service_data_plane"], packages="clients"), 5,
           ("userspace/features/dns/", "tests/names/", "userspace/features/interception_ca/")),
-    Stage("soak-kubernetes", Soak(["sets_kubernetes"], "release", "product", "kubernetes"), 8,
+    Stage("soak-kubernetes", Soak(["sets_kubernetes"], "release", "product", "kubernetes"), 5,
           ("userspace/features/kubernetes/", "userspace/controller/sets/named/", "tests/sets/")),
-    Stage("aws", Soak(AWS_TESTS, targets="product", packages="aws"), 10,
+    Stage("aws", Soak(AWS_TESTS, targets="product", packages="aws"), 7,
           ("terraform/", "tests/aws/", "userspace/controller/aws/", "userspace/features/pair/", "userspace/features/takeover/")),
-    Stage("debian-13", debian_13.in_root("system-parts"), 10, debian_13.PATHS),
+    Stage("debian-13", debian_13.in_root("system-parts"), 3, debian_13.PATHS),
     Stage("run", Soak([f"sandbox_{name}" for name in ("advice", "ci", "company_proxy", "exits", "machine", "policies", "real_clients", "uplink")],
-                      targets="product", packages="clients"), 5, ("cli/run", "cli/denials/", "cli/relay/", "cli/sandbox/", "tests/sandbox/")),
+                      targets="product", packages="clients"), 2,
+          ("cli/run", "cli/denials/", "cli/relay/", "cli/sandbox/", "tests/sandbox/", "userspace/proxy/", "userspace/telemetry/findings/")),
     Stage("soak-gossip", doctest_halves("fabric_simulator_test", "members start*"), 10, FABRIC[:1]),
     Stage("images-packages", images("images_debian_packages", "images_packages"), 10, PACKAGING),
-    Stage("images-portable", images("images_archive", "images_container"), 4, (*PACKAGING, "userspace/controller/supervision/")),
+    Stage("images-portable", images("images_archive", "images_container"), 2, (*PACKAGING, "userspace/controller/supervision/")),
     Stage("images-appliance", images("images_single"), 10, PACKAGING),
     Stage("images-cluster", images("images_cluster"), 8, PACKAGING),
-    Stage("images-formats", images("images_formats", "images_same_bytes"), 8, PACKAGING),
+    Stage("images-formats", images("images_formats", "images_same_bytes"), 7, PACKAGING),
     *(Stage(f"images-platforms-{part}", images("images_platforms", part=f"{part}/2"), 10, (*PACKAGING, "userspace/dataplane/publish/"))
       for part in (1, 2)),
 ]

@@ -12,7 +12,7 @@ from .report import clock
 from .runner import Runner, StageFailed
 from .shards import ENDURANCE, PARTS, SHARDS, SYSTEM_PARTS, TERRAFORM, TIDY, Stage
 
-FIRST_TIER = Stage("functional", first_tier.functional, 30)
+FIRST_TIER = Stage("functional", first_tier.functional, 25)
 STAGES = [FIRST_TIER, Stage("unit", first_tier.unit, 6), Stage("live", first_tier.live, 27), SYSTEM_PARTS, TIDY, TERRAFORM, *SHARDS, *PARTS, *ENDURANCE]
 
 
