@@ -103,3 +103,5 @@ class Knots(Cluster):
     def _form(self) -> None:
         for node in self.nodes:
             node.launch()
+        for node in self.nodes:
+            eventually(lambda node=node: node.api("GET", "/health")[0] == 200, f"the API of node {node.number}", PATIENCE_S)
