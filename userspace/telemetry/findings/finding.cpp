@@ -212,10 +212,7 @@ void merge(Finding &into, const Finding &from)
 			kept.push_back(request);
 	add_samples(into.sample_workloads, from.sample_workloads, source_sample_count);
 	add_samples(into.sample_ports, from.sample_ports, port_sample_count);
-	for (const std::string &source : from.sample_src_ips)
-		if (into.sample_src_ips.size() < source_sample_count &&
-		    std::ranges::find(into.sample_src_ips, source) == into.sample_src_ips.end())
-			into.sample_src_ips.push_back(source);
+	add_samples(into.sample_src_ips, from.sample_src_ips, source_sample_count);
 	for (const std::string &source : from.fqdn_resolved_by)
 		if (from.fqdn == into.fqdn && std::ranges::count(into.sample_src_ips, source) != 0 &&
 		    std::ranges::count(into.fqdn_resolved_by, source) == 0)
