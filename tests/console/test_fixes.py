@@ -162,6 +162,9 @@ source_groups:
         self.browser.go("/activity/history?verdict=denied")
         self.browser.open_row(*row)
         self.browser.see(explanation)
+        return self.apply_proposal()
+
+    def apply_proposal(self):
         self.browser.click("Propose a rule")
         self.browser.see("Roll back unless confirmed")
         self.browser.inspect("narrowest-rule")
@@ -187,6 +190,30 @@ source_groups:
         self.assertFalse(passes(self.appliance, private, 0.3))
         eventually(lambda: self.is_recorded("private_address"), "the history has the denial", TIMEOUT_S)
         self.assertEqual(self.propose_for((private.destination, "tcp/443"), "opens no private address")["hosts"], [private.destination])
+
+    def test_a_name_denied_on_the_explicit_port_gets_a_requested_port(self):
+        def status_of(port):
+            return self.appliance.client.run("curl", "--silent", "--noproxy", "", "--proxytunnel", "--proxy", "10.0.0.1:3128", "--max-time", "2",
+                                             "--write-out", "%{http_connect}", "--output", "/dev/null", f"http://{WEB.destination}:{port}/").stdout
+
+        self.appliance.stop()
+        self.appliance.config["proxy"] = {"port": 3128}
+        self.appliance.start()
+        self.appliance.apply(OFFICE + "      - {id: web, action: allow, match: {hosts: [other.example]}}\n")
+        self.addCleanup(TcpServer(self.appliance.internet, 2222, lambda connection: connection.close()).close)
+        eventually(lambda: status_of(8443) == "403", "the proxy listens", TIMEOUT_S)
+        self.assertEqual(status_of(2222), "403")
+        eventually(lambda: [each["sample_ports"] for each in self.appliance.ctl("audit", "list")["items"]] == [[8443, 2222]],
+                   "both ports are recorded", TIMEOUT_S)
+        (suggested,) = yaml.safe_load(self.appliance.ctl("policy", "suggest", "--denied")["document"])["source_groups"][0]["rules"][1:]
+        self.assertEqual(suggested["match"]["dst_ports"], [2222, 8443])
+        self.browser.go("/activity")
+        self.browser.open_row(WEB.destination)
+        self.browser.see("tcp/8443")
+        self.browser.see_no("assumes tcp/443")
+        self.browser.fill(port="2222")
+        self.assertEqual(self.apply_proposal()["dst_ports"], [2222])
+        self.assertEqual([status_of(port) for port in (2222, 8443)], ["200", "403"])
 
 
 if __name__ == "__main__":

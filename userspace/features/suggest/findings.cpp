@@ -32,7 +32,14 @@ bool is_plain_path(const std::string &path)
 	       std::ranges::all_of(path, [](unsigned char letter) { return letter > ' ' && letter < 0x7f; });
 }
 
-// Returns one for each sampled client. The first has the whole count.
+std::vector<std::uint16_t> ports_of(const Finding &finding)
+{
+	if (!finding.sample_ports.empty())
+		return finding.sample_ports;
+	return {static_cast<std::uint16_t>(finding.dst_port.value_or(finding.proto ? 0 : assumed_port))};
+}
+
+// Returns one for each sampled client and port. The first has the whole count.
 std::vector<Connection> connections_of(const Finding &finding)
 {
 	std::vector<Connection> all;
@@ -42,15 +49,15 @@ std::vector<Connection> connections_of(const Finding &finding)
 		if (!address || address->is_ipv4() != client.is_ipv4())
 			address = model::placeholder_for(client);
 		const auto protocol = static_cast<std::uint8_t>(finding.proto.value_or(NW_PROTOCOL_TCP));
-		all.push_back(
-			{{client, *address, protocol, assumed_source_port,
-			  static_cast<std::uint16_t>(
-				  finding.dst_port.value_or(finding.proto ? 0 : assumed_port)),
-			  static_cast<std::uint8_t>(finding.icmp_type.value_or(nw_echo_request(protocol)))},
-			 finding.hostname.value_or(finding.sni.value_or(finding.fqdn.value_or(""))),
-			 finding.audited,
-			 all.empty() ? finding.count : 0,
-			 finding.last_seen_s});
+		const auto type =
+			static_cast<std::uint8_t>(finding.icmp_type.value_or(nw_echo_request(protocol)));
+		for (const std::uint16_t port : ports_of(finding))
+			all.push_back(
+				{{client, *address, protocol, assumed_source_port, port, type},
+				 finding.hostname.value_or(finding.sni.value_or(finding.fqdn.value_or(""))),
+				 finding.audited,
+				 all.empty() ? finding.count : 0,
+				 finding.last_seen_s});
 	}
 	return all;
 }
@@ -241,12 +248,13 @@ private:
 		if (query.is_audited ? !query.has_address()
 				     : std::ranges::count(address_types, finding.query_type.value_or(0)) == 0)
 			return skip(finding, query, no_address_reason);
-		if (find_allowed_service(query)) {
+		const bool has_port = !finding.sample_ports.empty();
+		if (has_port ? current_.allows({query.packet}) : find_allowed_service(query)) {
 			keep_allowed_network(query);
 		} else {
 			if (query.is_audited)
 				return skip(finding, query, no_connection_reason);
-			if (options_.includes_denied)
+			if (options_.includes_denied && !has_port)
 				plan_.notes.insert(text(
 					"A denied DNS query shows no port, so its rule assumes TCP port ",
 					assumed_port, '.'));

@@ -226,6 +226,22 @@ TEST_CASE("an enforced denial becomes a rule only on request, and goes before ev
 	}
 }
 
+TEST_CASE("a name that was denied on the explicit proxy port gets the requested ports")
+{
+	Findings findings{lookup("git.test")};
+	findings[0].audited = false;
+	findings[0].resolved_ip.clear();
+	findings[0].sample_ports = {8443, 22};
+	for (const char *rules : {"[]", "[{id: web, action: allow, match: {proto: tcp, dst_ports: [80]}}, "
+					"{id: name, action: allow, match: {hosts: [other.test]}}]"}) {
+		const Outcome outcome(apps("enforce", rules), findings, {.includes_denied = true});
+		CHECK(outcome.allows("git.test", 8443));
+		CHECK(outcome.allows("git.test", 22));
+		CHECK(!outcome.allows("git.test", 443));
+		CHECK(!outcome.mentions("assumes"));
+	}
+}
+
 TEST_CASE("after a rule for one client, a rule for its whole group goes into the group that it came from")
 {
 	const std::string office =

@@ -58,6 +58,7 @@ function rowOf(finding: AuditFinding): Row {
 		address: dst_ip ?? "",
 		protocol: type === "dns_deny" ? "dns" : protocolName(proto ?? 0),
 		port: dst_port ?? undefined,
+		requestedPorts: finding.sample_ports,
 		icmp: icmp_type === null ? undefined : { icmp_type, icmp_code: icmp_code ?? 0 },
 		group,
 		rule: finding.rule ?? "",

@@ -23,6 +23,8 @@ export interface Row {
 	address: string;
 	protocol: string;
 	port?: number;
+	/** The ports that clients sent with a denied name to the explicit proxy port. */
+	requestedPorts?: number[];
 	/** Only a flow has a source port. */
 	sourcePort?: number;
 	icmp?: { icmp_type: number; icmp_code: number };
@@ -72,11 +74,11 @@ const urlOf = ({ hostname, address, port }: Row, path: string) =>
 /** The proxy has refused a name before it had an address. */
 const UNKNOWN_ADDRESSES = ["", "0.0.0.0", "::"];
 
-/** Many names share an address, so the question has the row's name. A DNS query has no port, so this assumes HTTPS. */
+/** Many names share an address, so the question has the row's name. A DNS query without a port assumes HTTPS. */
 export function connectionOf(row: Row, source: string): Connection {
 	const { address, hostname, protocol, request, nameSource } = row;
 	if (request) return { source, destination: urlOf(row, request.path), protocol, method: request.method };
-	if (!address) return { source, destination: hostname, protocol: "tcp", destination_port: 443 };
+	if (!address) return { source, destination: hostname, protocol: "tcp", destination_port: row.port ?? 443 };
 	const isResolved = !UNKNOWN_ADDRESSES.includes(address);
 	return {
 		source,

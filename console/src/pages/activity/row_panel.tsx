@@ -71,9 +71,10 @@ function NamelessHello({ row, client, onClose }: Props & { client: string }) {
 
 function OutboundPanel({ row, onClose }: Props) {
 	const [client, setClient] = useState(row.clients[0] ?? "");
-	const { hostname, address } = row;
+	const { hostname, address, requestedPorts = [] } = row;
+	const [port, setPort] = useState(row.port ?? requestedPorts[0]);
 	const workloads = row.workloads?.join(", ");
-	const explainPage = withQuery("/explain", { from: client, to: address || hostname, port: row.port });
+	const explainPage = withQuery("/explain", { from: client, to: address || hostname, port });
 	return (
 		<Dialog title={hostname || address || "Unknown destination"} isPanel onClose={onClose}>
 			<p class="muted">
@@ -94,7 +95,16 @@ function OutboundPanel({ row, onClose }: Props) {
 					onChange={setClient}
 				/>
 			)}
-			{!address && (
+			{requestedPorts.length > 1 && (
+				<Select
+					label="Port"
+					name="port"
+					options={Object.fromEntries(requestedPorts.map((each) => [each, `tcp/${each}`]))}
+					initial={String(port)}
+					onChange={(chosen) => setPort(Number(chosen))}
+				/>
+			)}
+			{!address && !port && (
 				<p class="muted">
 					A query names no port, so this assumes tcp/443. <a href={explainPage}>Choose another port</a>
 				</p>
@@ -113,8 +123,8 @@ function OutboundPanel({ row, onClose }: Props) {
 				</Notice>
 			) : client ? (
 				<Explanation
-					key={client}
-					connection={connectionOf(row, client)}
+					key={`${client} ${port}`}
+					connection={connectionOf({ ...row, port }, client)}
 					hostname={connectionOf(row, client).hostname}
 					onApplied={onClose}
 				/>
