@@ -2,11 +2,14 @@
 import shutil
 import socket
 import ssl
+import time
 from pathlib import Path
 
 from lab.alerts import await_alert, scrape
 from lab.appliance import ALLOW_ALL, eventually, main
 from lab.fleet import OTHER, WEB, FleetTest, Machine, opening
+
+REREAD_PERIOD_S = 1
 
 
 class Trust(FleetTest):
@@ -36,6 +39,19 @@ class Trust(FleetTest):
         eventually(lambda: self.handshake(control, ssl.TLSVersion.TLSv1_3) not in ("", serial), "the new certificate")
         node.await_version(control.push(opening()))
         self.assertEqual(node.log().count("connected to"), 1)
+
+    def test_files_that_are_being_rewritten_leave_the_last_certificate_in_use(self) -> None:
+        control = self.fleet.control_plane().up()
+        other_key = Path(self.fleet.certify("10.0.0.8")[1]).read_text()
+        for name, content in (("cert_file", ""), ("key_file", ""), ("key_file", other_key)):
+            serial = self.handshake(control, ssl.TLSVersion.TLSv1_3)
+            self.assertTrue(serial)
+            Path(control.keys["tls"][name]).write_text(content)
+            end = time.monotonic() + 1.5 * REREAD_PERIOD_S
+            while time.monotonic() < end:
+                self.assertEqual(self.handshake(control, ssl.TLSVersion.TLSv1_3), serial, name)
+            self.fleet.certify(control.address)
+            eventually(lambda serial=serial: self.handshake(control, ssl.TLSVersion.TLSv1_3) not in ("", serial), "the new certificate")
 
     def test_a_taken_port_and_wrong_files_are_named_and_fixed_without_a_restart(self) -> None:
         control = self.fleet.control_plane()

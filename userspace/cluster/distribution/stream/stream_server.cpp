@@ -2,12 +2,12 @@
 // share one copy.
 #include "base/text.h"
 #include "cluster/distribution/stream/certificates.h"
+#include "cluster/distribution/stream/credentials.h"
 #include "cluster/distribution/stream/stream.h"
 
 #include "neuwerk/v1/distribution.grpc.pb.h"
 
 #include <grpcpp/grpcpp.h>
-#include <grpcpp/security/tls_credentials_options.h>
 
 #include <sys/resource.h>
 
@@ -21,8 +21,7 @@ constexpr std::size_t backlog_limit_count = 64; // frames for a node that does n
 constexpr int node_message_limit_bytes = 2 * behind_batch_count * fleet_node_limit_bytes;
 constexpr int ping_timeout_ms = 5'000, client_ping_min_ms = 5'000;
 constexpr int without_stream_ms = 20'000; // a handshake, or a connection that opens none
-constexpr unsigned certificate_period_s = 1;
-constexpr int tls_record_bytes = 4096; // each connection has three buffers that fill up to it
+constexpr int tls_record_bytes = 4096;    // each connection has three buffers that fill up to it
 
 grpc::ByteBuffer shared_buffer(Frame frame)
 {
@@ -112,18 +111,6 @@ private:
 	bool is_finished_ = false;
 };
 
-std::shared_ptr<grpc::ServerCredentials> watched_credentials(const TlsPaths &tls)
-{
-	namespace experimental = grpc::experimental;
-	experimental::TlsServerCredentialsOptions options(
-		std::make_shared<experimental::FileWatcherCertificateProvider>(tls.key, tls.certificate,
-									       tls.ca, certificate_period_s));
-	options.watch_identity_key_cert_pairs();
-	options.watch_root_certs();
-	options.set_cert_request_type(GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY);
-	return experimental::TlsServerCredentials(options);
-}
-
 // Each stream needs a file descriptor, and systemd's soft limit is 1,024.
 void allow_all_descriptors()
 {
@@ -136,11 +123,12 @@ void allow_all_descriptors()
 class GrpcStreamServer final : public StreamServer,
 			       v1::Distribution::WithRawCallbackMethod_Stream<v1::Distribution::Service> {
 public:
-	GrpcStreamServer(const Endpoint &bind, const TlsPaths &tls, Distributor &distributor)
-	    : distributor_(distributor)
+	GrpcStreamServer(const Endpoint &bind, std::shared_ptr<grpc::ServerCredentials> credentials,
+			 Distributor &distributor)
+	    : credentials_(std::move(credentials)), distributor_(distributor)
 	{
 		grpc::ServerBuilder builder;
-		builder.AddListeningPort(format_endpoint(bind), watched_credentials(tls), &port_);
+		builder.AddListeningPort(format_endpoint(bind), credentials_, &port_);
 		builder.SetMaxReceiveMessageSize(node_message_limit_bytes);
 		const std::pair<const char *, int> arguments[] = {
 			{GRPC_ARG_ALLOW_REUSEPORT, 0},
@@ -179,6 +167,7 @@ private:
 		return new ServedStream(*context, distributor_);
 	}
 
+	std::shared_ptr<grpc::ServerCredentials> credentials_;
 	Distributor &distributor_;
 	int port_ = 0;
 	std::unique_ptr<grpc::Server> server_;
@@ -189,9 +178,9 @@ private:
 Result<std::unique_ptr<StreamServer>> StreamServer::open(const Endpoint &bind, const TlsPaths &tls,
 							 Distributor &distributor)
 {
-	NW_TRY(read_identity(tls));
+	auto credentials = NW_TRY(watched_credentials(tls));
 	allow_all_descriptors();
-	auto server = std::make_unique<GrpcStreamServer>(bind, tls, distributor);
+	auto server = std::make_unique<GrpcStreamServer>(bind, std::move(credentials), distributor);
 	if (server->port() == 0)
 		return fail(ErrorKind::unavailable,
 			    text("cannot listen on ", format_endpoint(bind),
