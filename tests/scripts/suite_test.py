@@ -132,6 +132,25 @@ class Running(InFolder):
         shards.in_parallel([shards.Soak(["waits"])], [shards.Soak(["broken"]), shards.Soak(["last"])])(self.runner)
         self.assertEqual(self.summary().splitlines()[-1], "2 passed, 1 failed")
 
+    def test_a_computation_runs_beside_a_soak_at_idle_priority_and_counts_each_command(self):
+        done = self.folder / "done"
+        self.batch(last=f"touch {done}")
+        self.enterContext(mock.patch.multiple(self.runner, install=mock.DEFAULT, build=mock.DEFAULT))
+        waits = ["timeout", "10", "sh", "-c", f"until [ -e {done} ]; do sleep 0.01; done; chrt -p $$ | grep SCHED_IDLE"]
+        shards.in_parallel([shards.Computation([waits, ["false"]])], [shards.Soak(["last"])])(self.runner)
+        self.assertEqual(self.summary().splitlines()[-1], "2 passed, 1 failed")
+
+    def test_a_computation_that_failed_before_the_deadline_counts(self):
+        def cut_off(child):
+            if child.args[-1] == "false":
+                return child.wait() == 0
+            raise DeadlineReached
+
+        with mock.patch.object(self.runner.commands, "succeeds", cut_off), self.assertRaises(DeadlineReached):
+            with self.runner.checking_when_idle([["false"], ["sleep", "600"]]):
+                pass
+        self.assertEqual(self.summary().splitlines()[-1], "0 passed, 1 failed")
+
     def test_a_group_is_installed_once(self):
         with mock.patch.object(self.runner, "require") as require:
             for group in ("offline", "test", "offline"):
@@ -187,10 +206,12 @@ class Selection(unittest.TestCase):
                 self.assertTrue(any(ROOT.glob(f"{prefix}*")), (shard.name, prefix))
 
     def test_every_part_belongs_to_a_shard(self):
-        with mock.patch.object(shards.Soak, "prepared", autospec=True) as prepared:
-            for shard in stages.selected_by("parallel"):
-                shard.action(mock.MagicMock())
-        self.assertCountEqual([call.args[0] for call in prepared.call_args_list], [part.action for part in shards.PARTS])
+        started = []
+        for kind in (shards.Soak, shards.Computation):
+            self.enterContext(mock.patch.object(kind, "running", lambda part, _: contextlib.nullcontext(started.append(part))))
+        for shard in stages.selected_by("parallel"):
+            shard.action(mock.MagicMock())
+        self.assertCountEqual(started, [part.action for part in shards.PARTS])
 
     def test_every_user_of_a_system_library_or_program_triggers_the_shard_of_debian_13(self):
         use = re.compile(r'#include <(curl|openssl|systemd)/|"nft"')

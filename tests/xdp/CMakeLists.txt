@@ -14,6 +14,7 @@ endfunction()
 
 nw_xdp_test(corridor_test)
 nw_xdp_test(xdp_property_test nw_properties)
+nw_start_first(xdp_property_test)
 nw_xdp_test(grants_test nw_properties nw_names)
 nw_xdp_test(host_answers_test nw_packets)
 target_include_directories(host_answers_test PRIVATE ${CMAKE_SOURCE_DIR}/tests)

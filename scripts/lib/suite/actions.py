@@ -1,7 +1,7 @@
 """Defines the kinds of action that the shards of the second tier consist of."""
 import re
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import ExitStack
+from contextlib import AbstractContextManager, ExitStack
 from dataclasses import dataclass, field
 
 from . import first_tier
@@ -37,19 +37,49 @@ class Soak:
         name = re.sub(r"\W", "-", " ".join(["soak", self.tests[0], *self.environment.values()]))
         return Batch(name, self.preset, programs, environment={"NW_SOAK": "1", **self.environment})
 
+    def running(self, runner: Runner) -> AbstractContextManager[None]:
+        return runner.testing(self.prepared(runner))
+
     def __call__(self, runner: Runner) -> None:
         runner.test(self.prepared(runner))
 
 
-def in_parallel(background: Sequence[Soak], in_turn: Sequence[Soak]) -> Action:
-    """Runs all of `background` at once, and the others one after the other beside them."""
+@dataclass(frozen=True)
+class Computation:
+    """An action of commands whose results do not depend on wall-clock time. They run at once, on CPU time that no other test uses."""
+    commands: Sequence[Sequence[str]]
+    release_targets: Sequence[str] = ()
+
+    def running(self, runner: Runner) -> AbstractContextManager[None]:
+        runner.install("offline")
+        if self.release_targets:
+            runner.build("release", *self.release_targets)
+        return runner.checking_when_idle(self.commands)
+
+    def __call__(self, runner: Runner) -> None:
+        with self.running(runner):
+            pass
+
+
+def simulation(*runs: Sequence[str], part: str = "1/1") -> Computation:
+    """Each run is a release program with its arguments, and gets its long counts."""
+    return Computation([["env", "NW_SOAK=1", f"NW_PART={part}", f"build/release/bin/{program}", *arguments] for program, *arguments in runs],
+                       list(dict.fromkeys(run[0] for run in runs)))
+
+
+Part = Soak | Computation
+
+
+def in_parallel(background: Sequence[Part], in_turn: Sequence[Part]) -> Action:
+    """Builds everything. Then runs all of `background` at once, and the others one after the other beside them."""
     def action(runner: Runner) -> None:
-        waiting, others = ([soak.prepared(runner) for soak in soaks] for soaks in (background, in_turn))
+        waiting, others = ([part.running(runner) for part in parts] for parts in (background, in_turn))
         with ExitStack() as running:
-            for batch in waiting:
-                running.enter_context(runner.testing(batch))
-            for batch in others:
-                runner.test(batch)
+            for each in waiting:
+                running.enter_context(each)
+            for each in others:
+                with each:
+                    pass
     return action
 
 
@@ -72,18 +102,6 @@ def in_generic_mode(*tests: str) -> Action:
             runner.build("dev", "live_programs")
             for batch in first_tier.batches(programs):
                 runner.test(batch._replace(name=f"generic-{batch.name}", environment={"NW_PORT_MODE": "generic"}))
-    return action
-
-
-def doctest_halves(program: str, pattern: str) -> Action:
-    """Runs the matching cases of a release program beside its others, with their long counts."""
-    def action(runner: Runner) -> None:
-        runner.install("offline")
-        runner.build("release", program)
-        words = ["env", "NW_SOAK=1", f"build/release/bin/{program}"]
-        with runner.commands.started([*words, f"--test-case={pattern}"]) as matching:
-            runner.check(*words, f"--test-case-exclude={pattern}")
-            runner.report.check(f"{program} {pattern}", runner.commands.succeeds(matching))
     return action
 
 

@@ -84,6 +84,20 @@ class Runner:
         """Counts a command as one test."""
         self.report.check(" ".join(words), self.commands.run(*words))
 
+    @contextlib.contextmanager
+    def checking_when_idle(self, commands: Sequence[Sequence[str]]) -> Iterator[None]:
+        """Runs the commands with the scheduling policy SCHED_IDLE during the `with` block, and then waits for them. Each is one test."""
+        with contextlib.ExitStack() as running:
+            children = [running.enter_context(self.commands.started(["chrt", "--idle", "0", *words])) for words in commands]
+            try:
+                yield
+                for child in children:
+                    self.commands.succeeds(child)
+            finally:  # A command that failed before the deadline counts.
+                for words, child in zip(commands, children, strict=True):
+                    if child.poll() is not None:
+                        self.report.check(" ".join(words), child.returncode == 0)
+
     def programs(self, preset: str) -> list[Program]:
         self.build(preset, "build.ninja")
         listing = subprocess.run(["ctest", "--test-dir", BUILD / preset, "--show-only=json-v1"], cwd=ROOT,

@@ -4,7 +4,7 @@ from functools import partial
 from typing import NamedTuple
 
 from . import debian_13, first_tier, fuzzing, sanitizers
-from .actions import Action, Soak, command, doctest_halves, images, in_generic_mode, in_parallel, rolling_upgrade
+from .actions import Action, Computation, Soak, command, images, in_generic_mode, in_parallel, rolling_upgrade, simulation
 from .commands import ROOT
 
 
@@ -40,7 +40,7 @@ PACKET_TESTS = [
 TIDY = Stage("tidy", command("scripts/tidy"), 1)
 TERRAFORM = Stage("terraform", command("scripts/lib/check_terraform.sh", packages="aws"), 1)
 SYSTEM_PARTS = Stage("system-parts", debian_13.system_parts, 3)
-# These mostly wait or use one core, so shards run several of them at a time. Each is also a stage of its own.
+# These leave a core idle or fill one, so shards run several of them at a time. Each is also a stage of its own.
 PARTS = [
     Stage("soak-fabric-split", Soak(["fabric_state"], environment={"NW_CASES": "Caches.*"}), 11, FABRIC),
     Stage("soak-appliance", Soak(["e2e_links", "e2e_start"]), 6, ("userspace/controller/host/", "userspace/controller/supervision/")),
@@ -51,22 +51,34 @@ PARTS = [
           ("tests/compatibility/", "userspace/store/", "userspace/cluster/", "userspace/controller/")),
     Stage("soak-distribution", Soak(["e2e_distribution_outage", "e2e_distribution_scale"]), 4,
           ("userspace/cluster/distribution/", "userspace/controller/modes/distribution/", "userspace/features/fleet_reports/")),
-    Stage("soak-fleet", Soak(["fleet_simulator_test"], "release", "fleet_simulator_test"), 6, ("userspace/cluster/distribution/",)),
+    Stage("soak-fleet", simulation(["fleet_simulator_test"]), 6, ("userspace/cluster/distribution/",)),
     Stage("soak-cluster", Soak(["e2e_cluster_random_faults", "e2e_cluster_changes"], environment={"NW_ROUNDS": "20"}), 5, RAFT),
     Stage("soak-host", Soak(["transparency_host_changes", "transparency_host_changes_variants"]), 4,
           ("userspace/dataplane/routing/", "userspace/controller/host/", "userspace/features/host_conflicts/", "tests/transparency/")),
     Stage("soak-capture", Soak(["capture_packets", "capture_members", "capture_rules"]), 2,
           ("bpf/capture", "userspace/features/capture/", "cli/capture/", "tests/capture/")),
     Stage("soak-suggest", Soak(["suggest_routes"]), 1, ("userspace/features/suggest/", "userspace/telemetry/usage/")),
+    Stage("soak-zone", Soak(["ecmp_availability"]), 9, ("userspace/features/dns/", "userspace/features/balancer/", "userspace/packaging/ecmp/", "tests/ecmp/")),
+    Stage("soak-availability", Soak(["pair_availability"], environment={"NW_CASES": "*_at_both", "NW_OMITTED_CASES": "*_and_*"}), 7,
+          ("userspace/features/pair/", "tests/pair/")),
+    Stage("soak-memory", Soak(["service_memory"], "release", "product"), 11,
+          ("tests/service/test_memory", "userspace/features/dns/", "userspace/dataplane/events/", "userspace/proxy/")),
+    Stage("soak-gossip", simulation(*(["fabric_simulator_test", f"--{option}=members start*"] for option in ("test-case", "test-case-exclude"))),
+          10, FABRIC[:1]),
+    Stage("mutants-policy", Computation([["tests/properties/run-mutants"]]), 7, ("userspace/policy/", "tests/properties/")),
+    Stage("mutants-nat", Computation([["tests/properties/run-mutants", "--nat"]]), 2, ("userspace/dataplane/flows/",)),
+    Stage("mutants-raft", Computation([["tests/simulator/run-mutants", *RAFT_MUTANTS]]), 4, (*RAFT, "tests/simulator/")),
+    Stage("mutants-pair", Computation([["tests/simulator/run-mutants", "pair"]]), 2, ("userspace/dataplane/sharing/", "tests/pair/")),
+    Stage("mutants-leaderless", Computation([["tests/simulator/run-mutants", "leaderless"]]), 3, ("userspace/cluster/leaderless/", "tests/leaderless/")),
 ]
 
 
 def parallel(name: str, minutes: int, background: Sequence[str], in_turn: Sequence[str]) -> Stage:
     """Makes one shard of PARTS."""
     parts = {part.name.removeprefix("soak-"): part for part in PARTS}
-    soaks = {key: part.action for key, part in parts.items() if isinstance(part.action, Soak)}
+    actions = {key: part.action for key, part in parts.items() if isinstance(part.action, Soak | Computation)}
     paths = dict.fromkeys(path for key in (*background, *in_turn) for path in parts[key].paths)
-    return Stage(name, in_parallel([soaks[key] for key in background], [soaks[key] for key in in_turn]), minutes, tuple(paths))
+    return Stage(name, in_parallel([actions[key] for key in background], [actions[key] for key in in_turn]), minutes, tuple(paths))
 
 
 SHARDS = [
@@ -78,12 +90,14 @@ SHARDS = [
     Stage("tsan-proxy", sanitizers.tsan_proxy, 3, ("userspace/proxy/", "userspace/policy/inspection/")),
     Stage("tsan-poller", sanitizers.tsan_poller, 3, ("userspace/dataplane/",)),
     Stage("upgrade", rolling_upgrade, 5, CODE),
-    parallel("parallel-1", 11, ["fabric-split", "appliance"], ["fabric-loss", "logins", "releases"]),
+    parallel("parallel-1", 12, ["fabric-split", "appliance", "dns"], ["fabric-loss", "logins", "releases"]),
     parallel("parallel-2", 7, ["distribution", "cluster"], ["host", "capture", "suggest"]),
-    parallel("parallel-3", 10, ["fleet"], ["dns"]),
+    parallel("parallel-3", 12, ["gossip"], ["zone"]),
+    parallel("parallel-4", 11, ["fleet", "mutants-policy", "mutants-nat"], ["memory"]),
+    parallel("parallel-5", 10, ["mutants-raft", "mutants-pair", "mutants-leaderless"], ["availability"]),
     Stage("fuzz", fuzzing.fuzz, 4, PARSERS),
-    Stage("soak-kernel", Soak(["qemu_virtio", "qemu_inspection", "qemu_merged"]), 11, ("bpf/", "userspace/dataplane/", "tests/qemu/")),
-    Stage("soak-kernel-proxy", Soak(["qemu_proxy"], packages="clients"), 12,
+    Stage("soak-kernel", Soak(["qemu_virtio", "qemu_inspection", "qemu_merged"]), 4, ("bpf/", "userspace/dataplane/", "tests/qemu/")),
+    Stage("soak-kernel-proxy", Soak(["qemu_proxy"], packages="clients"), 10,
           ("bpf/steer", "bpf/hold_syn", "bpf/to_proxy", "userspace/proxy/steering/", "userspace/proxy/process/",
            "userspace/features/service_plane/", "tests/qemu/", "tests/service/", "tests/lab/service")),
     Stage("soak-site", Soak(["qemu_site", "qemu_wg_quick"], packages="tunnels"), 6,
@@ -94,25 +108,15 @@ SHARDS = [
     Stage("soak-fairness", Soak(["e2e_fairness"], environment={"NW_FLOOD_SECONDS": "20"}), 3, ("bpf/", "userspace/dataplane/")),
     Stage("soak-cards", Soak(["qemu_cards"], packages="image-test"), 8, ("bpf/", "userspace/dataplane/", "tests/qemu/")),
     Stage("generic", in_generic_mode(*PACKET_TESTS), 3, ("bpf/", "userspace/dataplane/")),
-    Stage("mutants-policy", command("tests/properties/run-mutants"), 7, ("userspace/policy/", "tests/properties/")),
-    Stage("mutants-nat", command("tests/properties/run-mutants", "--nat"), 2, ("userspace/dataplane/flows/",)),
-    Stage("mutants-raft", command("tests/simulator/run-mutants", *RAFT_MUTANTS), 4, (*RAFT, "tests/simulator/")),
-    Stage("mutants-pair", command("tests/simulator/run-mutants", "pair"), 2, ("userspace/dataplane/sharing/", "tests/pair/")),
     Stage("soak-pair", Soak(["pair_simulator_test", "pair_connections", "pair_connections_variants"]), 4,
           ("userspace/dataplane/sharing/", "userspace/features/pair/", "tests/pair/")),
-    Stage("soak-availability", Soak(["pair_availability"], environment={"NW_CASES": "*_at_both", "NW_OMITTED_CASES": "*_and_*"}), 7,
-          ("userspace/features/pair/", "tests/pair/")),
-    Stage("soak-zone", Soak(["ecmp_availability"]), 9, ("userspace/features/dns/", "userspace/features/balancer/", "userspace/packaging/ecmp/", "tests/ecmp/")),
-    Stage("mutants-leaderless", command("tests/simulator/run-mutants", "leaderless"), 3, ("userspace/cluster/leaderless/", "tests/leaderless/")),
-    Stage("soak-raft", Soak(SEEDED, "release", " ".join(SEEDED), environment={"NW_PART": "1/4"}), 10,
+    Stage("soak-raft", simulation(*([name] for name in SEEDED), part="1/4"), 10,
           (*RAFT, "userspace/cluster/leaderless/", "tests/simulator/", "tests/powerloss/")),
     # Its limit on CPU time is a promise about the release.
     Stage("soak-bodies", Soak(["e2e_hostile_bodies"], "release", "product"), 5,
           ("userspace/api/", "userspace/base/yaml/", "userspace/policy/node/")),
     Stage("soak-proxy", Soak(["service_http", "service_real_clients", "engine_bounds", "engine_http2"], packages="clients"), 10,
           ("userspace/proxy/", "tests/proxy/", "userspace/features/service_plane/", "tests/service/", "tests/lab/service")),
-    Stage("soak-memory", Soak(["service_memory"], "release", "product"), 11,
-          ("tests/service/test_memory", "userspace/features/dns/", "userspace/dataplane/events/", "userspace/proxy/")),
     Stage("soak-protocols", Soak(["service_protocols"], packages="clients"), 4,
           ("userspace/proxy/", "userspace/features/service_plane/", "tests/service/", "tests/lab/service")),
     Stage("soak-console", Soak(["console_pages", "console_cluster", "console_feeds", "console_scale"], "release", "product"), 9,
@@ -128,7 +132,6 @@ SHARDS = [
     Stage("run", Soak([f"sandbox_{name}" for name in ("advice", "ci", "company_proxy", "exits", "machine", "policies", "real_clients", "uplink")],
                       targets="product", packages="clients"), 2,
           ("cli/run", "cli/denials/", "cli/relay/", "cli/sandbox/", "tests/sandbox/", "userspace/proxy/", "userspace/telemetry/findings/")),
-    Stage("soak-gossip", doctest_halves("fabric_simulator_test", "members start*"), 10, FABRIC[:1]),
     Stage("images-packages", images("images_debian_packages", "images_packages"), 10, PACKAGING),
     Stage("images-portable", images("images_archive", "images_container"), 2, (*PACKAGING, "userspace/controller/supervision/")),
     Stage("images-appliance", images("images_single"), 10, PACKAGING),

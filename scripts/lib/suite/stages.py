@@ -58,7 +58,7 @@ def in_background(runner: Runner, stage: Stage) -> Iterator[None]:
     """The stage's line in the summary gives the time for which the run waited for it after the `with` block."""
     assert isinstance(stage.action, Soak)
     with contextlib.ExitStack() as running:
-        running.enter_context(runner.testing(stage.action.prepared(runner)))
+        running.enter_context(stage.action.running(runner))
         yield
         run(runner, [Stage(stage.name, lambda _: running.close(), 0)])
 
