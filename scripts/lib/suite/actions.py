@@ -61,9 +61,9 @@ class Computation:
             pass
 
 
-def simulation(*runs: Sequence[str], part: str = "1/1") -> Computation:
+def simulation(*runs: Sequence[str]) -> Computation:
     """Each run is a release program with its arguments, and gets its long counts."""
-    return Computation([["env", "NW_SOAK=1", f"NW_PART={part}", f"build/release/bin/{program}", *arguments] for program, *arguments in runs],
+    return Computation([["env", "NW_SOAK=1", f"build/release/bin/{program}", *arguments] for program, *arguments in runs],
                        list(dict.fromkeys(run[0] for run in runs)))
 
 

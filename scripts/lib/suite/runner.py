@@ -88,7 +88,8 @@ class Runner:
     def checking_when_idle(self, commands: Sequence[Sequence[str]]) -> Iterator[None]:
         """Runs the commands with the scheduling policy SCHED_IDLE during the `with` block, and then waits for them. Each is one test."""
         with contextlib.ExitStack() as running:
-            children = [running.enter_context(self.commands.started(["chrt", "--idle", "0", *words])) for words in commands]
+            children = [running.enter_context(self.commands.started(["timeout", SOAK_TIMEOUT_S, "chrt", "--idle", "0", *words]))
+                        for words in commands]
             try:
                 yield
                 for child in children:

@@ -110,7 +110,7 @@ SHARDS = [
     Stage("generic", in_generic_mode(*PACKET_TESTS), 3, ("bpf/", "userspace/dataplane/")),
     Stage("soak-pair", Soak(["pair_simulator_test", "pair_connections", "pair_connections_variants"]), 4,
           ("userspace/dataplane/sharing/", "userspace/features/pair/", "tests/pair/")),
-    Stage("soak-raft", simulation(*([name] for name in SEEDED), part="1/4"), 10,
+    Stage("soak-raft", Soak(SEEDED, "release", " ".join(SEEDED), environment={"NW_PART": "1/4"}), 10,
           (*RAFT, "userspace/cluster/leaderless/", "tests/simulator/", "tests/powerloss/")),
     # Its limit on CPU time is a promise about the release.
     Stage("soak-bodies", Soak(["e2e_hostile_bodies"], "release", "product"), 5,
