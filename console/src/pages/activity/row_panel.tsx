@@ -73,6 +73,7 @@ function OutboundPanel({ row, onClose }: Props) {
 	const [client, setClient] = useState(row.clients[0] ?? "");
 	const { hostname, address, requestedPorts = [] } = row;
 	const [port, setPort] = useState(row.port ?? requestedPorts[0]);
+	const connection = connectionOf({ ...row, port }, client);
 	const workloads = row.workloads?.join(", ");
 	const explainPage = withQuery("/explain", { from: client, to: address || hostname, port });
 	return (
@@ -124,8 +125,8 @@ function OutboundPanel({ row, onClose }: Props) {
 			) : client ? (
 				<Explanation
 					key={`${client} ${port}`}
-					connection={connectionOf({ ...row, port }, client)}
-					hostname={connectionOf(row, client).hostname}
+					connection={connection}
+					hostname={connection.hostname}
 					onApplied={onClose}
 				/>
 			) : (
