@@ -89,6 +89,12 @@ class MergedUploads(ServiceTest):
     def count(self, host, name: str) -> int:
         return int(host.run("nstat", "-asz", name, check=True).stdout.split()[-2])
 
+    def block_tcp(self) -> None:
+        """The denied connections of earlier cases still retransmit, and those segments reach the poller."""
+        for host, family in itertools.product((self.client, self.appliance.internet), ("-4", "-6")):
+            host.run("ip", family, "rule", "add", "ipproto", "tcp", "blackhole", check=True)
+            self.addCleanup(host.run, "ip", family, "rule", "delete", "ipproto", "tcp", "blackhole", check=True)
+
     def test_uploads_arrive_intact_with_and_without_offloads(self) -> None:
         body = random.Random(1).randbytes(400_000)
         for is_merged, card_offloads in itertools.product((True, False), ("on", "off")):
@@ -161,6 +167,7 @@ class MergedUploads(ServiceTest):
 
     def test_merged_datagrams_reach_the_poller_only_with_a_long_header(self) -> None:
         short, long = b"\x40" * 1200, b"\xe0\0\0\0\1".ljust(1200)  # a Handshake packet of QUIC version 1
+        self.block_tcp()
         for address in ADDRESSES:
             family = socket.AF_INET6 if ":" in address else socket.AF_INET
             server = self.enterContext(self.appliance.internet.socket(socket.SOCK_DGRAM, (address, HTTPS), family))
