@@ -160,11 +160,12 @@ NW_STEP bool nw_is_fragment(const struct nw_wire_ipv4 *ip)
 	return ip->fragment_be & NW_BE16(NW_FRAGMENT_MORE | NW_FRAGMENT_OFFSET);
 }
 
-// It has no ports.
+// It has no ports. Without the test of `ip`, a verifier that joins paths, such as that of Linux 7.3, needs
+// three more passes over the whole program.
 NW_STEP bool nw_is_later_fragment(const struct nw_packet *packet)
 {
 	return packet->is_ipv6 ? packet->is_later_ipv6_fragment
-			       : packet->ip->fragment_be & NW_BE16(NW_FRAGMENT_OFFSET);
+			       : packet->ip && packet->ip->fragment_be & NW_BE16(NW_FRAGMENT_OFFSET);
 }
 
 // Its time to live, or its hop limit, ends here.

@@ -4,6 +4,7 @@
 // NW_SOAK sends fifteen million frames. A failure prints the seed of its round, and NW_SEED starts with that
 // round.
 #include "base/fd.h"
+#include "dataplane/maps/bpf_info.h"
 #include "properties/generate.h"
 #include "random_traffic.h"
 
@@ -18,9 +19,11 @@
 #include <bpf/bpf.h>
 #include <doctest/doctest.h>
 #include <linux/pkt_cls.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include <bit>
+#include <cstring>
 #include <memory>
 #include <utility>
 
@@ -141,6 +144,13 @@ public:
 		return std::exchange(events_, {});
 	}
 
+	// Returns how often the verifier has walked an instruction, on average.
+	[[nodiscard]] double verifier_visits() const
+	{
+		return dataplane::info_of<bpf_prog_info>(bpf_program__fd(program())).verified_insns /
+		       static_cast<double>(bpf_program__insn_cnt(program()));
+	}
+
 private:
 	[[nodiscard]] bpf_program *program() const
 	{
@@ -228,7 +238,22 @@ bool lacks_udp_checksum(const Frame &frame)
 	       reinterpret_cast<const nw_wire_udp *>(ip + 1)->checksum_be == 0;
 }
 
+bool verifier_joins_paths()
+{
+	utsname system{};
+	return uname(&system) == 0 && strverscmp(system.release, "7.3") >= 0;
+}
+
 } // namespace
+
+// The verifier starts again if a joined state cannot prove an access. Its log at level 2 then shows that
+// access before the words "after pass 0".
+TEST_CASE("the verifier needs one pass" * doctest::skip(!verifier_joins_paths()))
+{
+	constexpr double visits_limit = 2.5; // One pass has at most 2, and several have more than 3.
+	CHECK(Program<neuwerk_bpf>(true).verifier_visits() < visits_limit);
+	CHECK(Program<generic_bpf>(true).verifier_visits() < visits_limit);
+}
 
 TEST_CASE("the short path gives the same action, bytes, counters, events and entries as the general pipeline")
 {
