@@ -250,7 +250,7 @@ bool verifier_joins_paths()
 // access before the words "after pass 0".
 TEST_CASE("the verifier needs one pass" * doctest::skip(!verifier_joins_paths()))
 {
-	constexpr double visits_limit = 2.5; // One pass has at most 2, and several have more than 3.
+	constexpr double visits_limit = 2.5; // One pass has about 2, and several have more than 4.
 	CHECK(Program<neuwerk_bpf>(true).verifier_visits() < visits_limit);
 	CHECK(Program<generic_bpf>(true).verifier_visits() < visits_limit);
 }
