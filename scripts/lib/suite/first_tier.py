@@ -6,7 +6,7 @@ from .runner import Batch, Program, Runner
 
 SECOND_TIER = {"aws", "images", "run", "variant"}  # labels
 # Tests also wait, so more of them run than there are cores.
-OFFLINE_JOBS, LIVE_JOBS = CORES + 1, min(3 * CORES, 12)
+OFFLINE_JOBS, LIVE_JOBS = CORES + 1, min(2 * CORES + 1, 12)
 # Tests that depend on wall-clock time get the CPU before the offline tests beside them. Only root can arrange that.
 TIMING_NICENESS = 0 if os.geteuid() else -10
 
