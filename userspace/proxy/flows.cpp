@@ -37,7 +37,8 @@ void Flow::start(int socket)
 FlowRecord Flow::read(nw_end_reason end) const
 {
 	FlowRecord record = record_;
-	record.traffic = traffic_of(socket_, record.packet.destination.is_ipv4());
+	record.traffic = traffic_at_reset_ ? *traffic_at_reset_
+					   : traffic_of(socket_, record.packet.destination.is_ipv4());
 	record.end = end;
 	return record;
 }
@@ -160,8 +161,12 @@ void Flows::reset_if(const std::function<bool(int, const model::Packet &)> &is_l
 		if (next == open_.end())
 			return;
 		last = next->first;
-		if (const sockaddr none{.sa_family = AF_UNSPEC}; is_lost(last, next->second->record_.packet))
-			(void)connect(last, &none, sizeof none);
+		Flow &flow = *next->second;
+		if (!is_lost(last, flow.record_.packet))
+			continue;
+		flow.traffic_at_reset_ = flow.read(NW_END_none).traffic;
+		const sockaddr none{.sa_family = AF_UNSPEC};
+		(void)connect(last, &none, sizeof none);
 	}
 }
 

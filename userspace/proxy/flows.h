@@ -8,6 +8,7 @@
 
 #include <map>
 #include <mutex>
+#include <optional>
 
 namespace neuwerk::proxy {
 
@@ -45,6 +46,7 @@ private:
 	Claim claim_;
 	FlowRecord record_; // Only its name changes after start(), under the lock.
 	int socket_ = -1;
+	std::optional<TcpTraffic> traffic_at_reset_; // Our reset clears the counters of the socket.
 };
 
 // Safe from every thread.
@@ -90,7 +92,7 @@ private:
 	dataplane::FlowUsage clients_{seed_};
 	Quotas quotas_{seed_};
 	dataplane::UsageReport report_{nullptr};
-	std::map<int, const Flow *> open_; // by socket
+	std::map<int, Flow *> open_; // by socket
 };
 
 } // namespace neuwerk::proxy

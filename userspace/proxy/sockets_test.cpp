@@ -1,4 +1,4 @@
-// Tests which destinations the proxy refuses, and how it chooses a source port on loopback.
+// Tests which destinations the proxy refuses, and the source ports and counters of its sockets on loopback.
 #include "proxy/sockets.h"
 
 #include "base/address.h"
@@ -77,6 +77,27 @@ TEST_CASE_FIXTURE(PortChoice,
 	REQUIRE_FALSE(refused);
 	CHECK(refused.error().kind == ErrorKind::resource_exhausted);
 	CHECK(attempts == port_attempt_limit_count);
+}
+
+TEST_CASE_FIXTURE(PortChoice, "the record of a connection that the proxy has reset keeps its bytes")
+{
+	FlowRecord last;
+	dependencies.record = [&](const FlowRecord &record) { last = record; };
+	const Fd client = connect().value();
+	const Fd accepted(accept4(listener.get(), nullptr, nullptr, SOCK_CLOEXEC));
+	auto flow = flows.admit({source, server.address, IPPROTO_TCP, 1, server.port}, {}, source, server,
+				settings)
+			    .value();
+	flow->start(client.get());
+	std::string bytes(1000, 'x');
+	REQUIRE(send(client.get(), bytes.data(), bytes.size(), 0) == 1000);
+	REQUIRE(recv(accepted.get(), bytes.data(), bytes.size(), MSG_WAITALL) == 1000);
+	flows.reset_if([](int, const model::Packet &) { return true; });
+	CHECK(recv(accepted.get(), bytes.data(), 1, 0) == -1);
+	flow.reset();
+	CHECK(last.end == NW_END_tcp_rst);
+	CHECK(last.traffic.payload_bytes_out == 1000);
+	CHECK(last.traffic.packets_in > 0);
 }
 
 TEST_CASE_FIXTURE(PortChoice, "no other port is tried when descriptors have run out")
