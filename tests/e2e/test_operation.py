@@ -167,12 +167,14 @@ class Operation(LiveTest):
         self.addCleanup(server.close)
 
         def sums():
-            counters = self.appliance.counters()
-            of = {stage: sum(packets for (where, _), packets in counters.items() if where == stage)
-                  for stage in ("xdp", "poller")}
-            return received_by(self.appliance), of["xdp"], counters["xdp", "handed_to_poller"], of["poller"]
-        before = sums()
-        drops_before = self.appliance.ctl("status")["dataplane"]["ring_drops"]
+            """Returns None while a packet is on its way, such as a retransmission of an earlier case."""
+            received, counters = received_by(self.appliance), self.appliance.counters()
+            drops = self.appliance.ctl("status")["dataplane"]["ring_drops"]
+            xdp, poller = (sum(packets for (where, _), packets in counters.items() if where == stage) for stage in ("xdp", "poller"))
+            punts = counters["xdp", "handed_to_poller"]
+            is_quiet = punts == poller + drops and received == received_by(self.appliance)
+            return (received, xdp, punts, poller, drops) if is_quiet else None
+        before = eventually(sums, "each earlier punt has a verdict")
         with contextlib.ExitStack() as open_together:
             for number in range(200):
                 mine = open_together.enter_context(self.appliance.client.socket(socket.SOCK_DGRAM))
@@ -183,12 +185,9 @@ class Operation(LiveTest):
         ask(self.connect(), "hello")
         self.expect_denied()
 
-        def settled():
-            received, xdp, punts, poller = (now - then for now, then in zip(sums(), before))
-            drops = self.appliance.ctl("status")["dataplane"]["ring_drops"] - drops_before
-            equal = received == xdp and punts == poller + drops
-            return (received, xdp, punts, poller, drops) if equal else None
-        received, xdp, punts, poller, drops = eventually(settled, "the sums agree")
+        after = eventually(sums, "each punt has a verdict")
+        received, xdp, punts, poller, drops = (now - then for now, then in zip(after, before))
+        self.assertEqual(received, xdp)
         measured(f"{received} packets received = {xdp} XDP verdicts; {punts} punts = {poller} poller verdicts "
                  f"+ {drops} ring drops")
         self.assertGreaterEqual(punts, 201)
