@@ -145,17 +145,17 @@ class ServiceTest(LiveTest):
         """Asks the DNS proxy, which grants the answer's addresses."""
         return exchange(self.client, query(name, kind))
 
-    def dial(self, port=HTTPS, address=FAR, timeout_s=None):
-        made = self.client.socket(socket.SOCK_STREAM, family=socket.AF_INET6 if ":" in address else socket.AF_INET)
+    def dial(self, port=HTTPS, address=FAR, timeout_s=None, source=None):
+        made = self.client.socket(socket.SOCK_STREAM, source, socket.AF_INET6 if ":" in address else socket.AF_INET)
         self.addCleanup(made.close)
         made.settimeout(timeout_s or self.patience_s)
         made.connect((address, port))
         return made
 
-    def connect(self, name=NAME, address=FAR, port=HTTPS, trust=None):
+    def connect(self, name=NAME, address=FAR, port=HTTPS, trust=None, source=None):
         """A TLS connection that accepts only `trust`, by default the interception CA."""
         context = ssl.create_default_context(cafile=(trust or self.ca).path)
-        return self.enterContext(context.wrap_socket(self.dial(port, address), server_hostname=name))
+        return self.enterContext(context.wrap_socket(self.dial(port, address, source=source), server_hostname=name))
 
     def curl(self, url, *options, address=FAR, trust=None):
         """Connects to `address`, or to the proxy in `options` if that is None."""
@@ -185,6 +185,12 @@ class ServiceTest(LiveTest):
     def metric(self, name, **labels):
         return sum(float(line.rpartition(" ")[2]) for line in self.appliance.http("/metrics")[1].splitlines()
                    if line.startswith((name + "{", name + " ")) and all(f'{key}="{value}"' in line for key, value in labels.items()))
+
+    def count_proxied_packets(self):
+        """Waits until the proxy's connections of earlier cases have closed, because their last segments count too."""
+        eventually(lambda: not self.appliance.gate.run("ss", "-Htn", "not", "dst", "127.0.0.0/8", check=True).stdout,
+                   "the proxy has no connection", self.patience_s)
+        return self.appliance.count("passed_to_proxy")
 
     def readiness(self):
         return next(each for each in json.loads(self.appliance.http("/ready")[1])["checks"] if each["name"] == "service_plane")

@@ -63,17 +63,17 @@ class ProxyAdmission(ServiceTest):
         nfcapd = collectors.start_nfcapd()
         self.appliance.stop()  # The next process begins with the IPFIX templates.
         self.appliance.start()
-        with self.connect() as connection:
-            port = connection.getsockname()[1]
-            request(connection, "/bytes/2")
+        port = 20443  # The records of other cases have ephemeral ports.
+        with self.connect(source=(CLIENT, port)) as connection:
+            self.assertEqual(request(connection, "/bytes/2"), (200, 2 * CHUNK))
             eventually(lambda: (self.folder / "run/ipfix-flows").read_bytes().count(port.to_bytes(2, "little") + HTTPS.to_bytes(2, "little")),
                        "the open flow is reported", self.patience_s)
             self.appliance.stop()
-            request(connection, "/bytes/2")
+            self.assertEqual(request(connection, "/bytes/2"), (200, 2 * CHUNK))
         self.appliance.start()
         end, = self.logged(kind="flow_ended", source_port=port, destination_port=HTTPS, external_address=APPLIANCE, rule_name="all")
         self.assertIn(end["external_port"], PROXY_PORTS)
-        self.assertTrue(4 * len(CHUNK) < end["bytes_in"] < 5 * len(CHUNK), end)
+        self.assertIn(end["bytes_in"], range(4 * len(CHUNK) + 1, 5 * len(CHUNK)), end)
         eventually(lambda: not self.metric("log_export_queued"), "the records are sent")
         eventually(lambda: self.appliance.gate.run("ss", "-Hlun", "sport", "4739").stdout.split()[1] == "0", "nfcapd has read them")
         nfcapd.stop()

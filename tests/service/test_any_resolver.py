@@ -73,10 +73,10 @@ class AnyResolver(ServiceTest):
         self.assertEqual(self.fetch("many.origin.test", "100.128.0.68"), HELLO)
 
     def test_an_open_address_needs_no_proxy_for_any_allowed_name(self):
+        proxied = self.count_proxied_packets()
         for more in ([], [tls_rule("ads", "deny", sni=["ads.test"])]):
             self.enforce(*more, allow(NAME), allow("unasked.origin.test"), rule("partner", "allow", dst_ips=["100.128.0.9"]))
             self.resolve()
-            proxied = self.appliance.count("passed_to_proxy")
             self.assertEqual(self.fetch("unasked.origin.test", FAR), HELLO)
             self.assertEqual(request(self.dial(HTTP), host="unasked.origin.test"), HELLO)
             self.assertEqual(self.fetch(OTHER_NAME, "100.128.0.9"), HELLO)
@@ -93,8 +93,8 @@ class AnyResolver(ServiceTest):
         self.assertEqual(self.fetch(OTHER_NAME), HELLO)
 
     def test_audit_mode_proxies_nothing_and_reports_only_unlisted_names(self):
+        proxied = self.count_proxied_packets()
         self.enforce(allow(NAME), rule("rest", "deny"), mode="audit")
-        proxied = self.appliance.count("passed_to_proxy")
         for name, address in ((NAME, "100.128.0.10"), (OTHER_NAME, "100.128.0.11")):
             self.assertEqual([self.fetch(name, address), request(self.dial(HTTP, address), host=name)], [HELLO, HELLO])
         self.dial(HTTPS, "100.128.0.12").sendall(b"SSH-2.0-client\r\n")

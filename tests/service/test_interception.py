@@ -41,11 +41,11 @@ class TwoArms(Steering, Refusals, ServiceTest):
         eventually(lambda: self.metric("neuwerk_rule_hits_total", rule="counted") == 3, "three hits")
 
     def test_other_ports_stay_in_xdp(self):
+        before = self.count_proxied_packets()
         self.enforce(DOCS, rule("plain", "allow", proto="tcp", dst_ports=[80]))
-        before = self.appliance.count("passed_to_proxy")
         self.assertEqual(request(self.dial(80), "/bytes/4"), (200, CHUNK * 4))
         self.assertIn(f"{FAR}:80", self.listed_table_flows())
-        self.assertLess(self.appliance.count("passed_to_proxy") - before, 10)  # Earlier cases are still closing.
+        self.assertEqual(self.appliance.count("passed_to_proxy"), before)
 
 
 if __name__ == "__main__":

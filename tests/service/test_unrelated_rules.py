@@ -32,8 +32,8 @@ class UnrelatedRules(ServiceTest):
             self.assertRaises(TimeoutError, self.dial, HTTPS, address, 0.2)
 
     def test_hosts_and_sni_on_an_http_port_both_apply_without_the_proxy(self):
+        proxied = self.count_proxied_packets()
         self.enforce(tls_rule("tls", "deny", [HTTP], sni=[OTHER_NAME]), ADS, default="allow")
-        proxied = self.appliance.count("passed_to_proxy")
         connection = self.dial(HTTP)
         self.assertEqual(request(connection, host=OTHER_NAME)[0], 200)
         self.assertRaises(RESET, request, connection, host="ads.test")
