@@ -48,9 +48,12 @@ std::string hkdf(int mode, std::string_view salt, std::string_view key, std::str
 	return derived;
 }
 
+// With EVP_aes_256_gcm(), OpenSSL would look the cipher up by its name for every message.
 const EVP_CIPHER *algorithm_of(Cipher cipher)
 {
-	return cipher == Cipher::aes_256_gcm ? EVP_aes_256_gcm() : EVP_chacha20_poly1305();
+	static const EVP_CIPHER *const aes = EVP_CIPHER_fetch(nullptr, "AES-256-GCM", nullptr);
+	static const EVP_CIPHER *const chacha = EVP_CIPHER_fetch(nullptr, "ChaCha20-Poly1305", nullptr);
+	return cipher == Cipher::aes_256_gcm ? aes : chacha;
 }
 
 } // namespace
