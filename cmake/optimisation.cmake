@@ -1,8 +1,8 @@
 # Decides how much each module is optimised; docs/internals/decisions/0019-what-is-compiled-how.md gives the reasons.
-option(NW_QUICK_BUILD "optimise only the code that handles packets, policies and proxied connections; needs clang" OFF)
+option(NW_QUICK_BUILD "optimise only the code that the tests spend most time in; needs clang" OFF)
 
 # These expressions match the folder of a module.
-set(nw_quick_build_O1 "^userspace/(base(/http|/tls|/yaml)?$|policy|dataplane|proxy|controller/sets/addresses|features/dns/proxy)")
+set(nw_quick_build_O1 "^userspace/(base(/http|/tls|/yaml)?$|policy|dataplane|proxy|cluster/(fabric|distribution)$|controller/sets/addresses|features/dns/proxy)")
 set(nw_release_O3 "^userspace/(base/yaml|(policy|dataplane)(/.*)?|features/dns/.*)$")
 
 # -g1 is enough for file names and line numbers in a stack trace.

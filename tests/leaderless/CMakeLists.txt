@@ -4,7 +4,7 @@ if(NW_FUZZ)
 endif()
 nw_test(leaderless_simulator_test SOURCES oracle.cpp world.cpp scenarios_test.cpp seeds_test.cpp LINK nw_leaderless)
 nw_live_programs(leaderless)
-nw_mostly_waits(leaderless_records)
+nw_mostly_waits(leaderless_appliances leaderless_records)
 
 # tests/simulator/mutants.cmake links these. A mutant replaces one object, so the module is compiled without unity batches.
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/userspace/cluster/leaderless/*.cpp)
