@@ -7,6 +7,7 @@ import socket
 import subprocess
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from lab.alerts import await_alert
@@ -95,6 +96,14 @@ class ShortLives(ClusterTest):
                 node.start()
         self.cluster.await_voters(3)
 
+    def restart_all(self):
+        """Also resets the pause between two renewals, which doubles up to a minute while each new certificate is due at once."""
+        for node in self.nodes:
+            node.stop()
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(lambda node: node.start(), self.nodes))
+        self.cluster.leader()
+
     def remove(self, node):
         uuid = uuid_of(node)
         eventually(lambda: self.nodes[0].ctl_run("cluster", "members", "remove", uuid).returncode == 0, "removed")
@@ -117,6 +126,7 @@ class ShortLives(ClusterTest):
         self.await_writes_of(writer)
 
     def test_certificates_are_renewed_twice_under_streams_and_writes(self):
+        self.restart_all()
         with self.undisturbed() as writer:
             leader, term = self.cluster.leader(), self.nodes[0].info()["term"]
             begin = time.monotonic()
@@ -138,6 +148,7 @@ class ShortLives(ClusterTest):
     def test_the_ca_is_replaced_although_its_leader_is_killed_in_the_middle(self):
         def authorities(node):
             return [each["fingerprint"] for each in node.ctl("cluster", "ca", "show")["authorities"]]
+        self.restart_all()
         old = authorities(self.nodes[0])
         self.assertEqual(len(old), 1)
         with self.undisturbed() as writer:
@@ -176,14 +187,7 @@ class ShortLives(ClusterTest):
         self.assertEqual(leader.ctl("cluster", "token", "drop", "k1")["dropped"], "k1")
         for node in self.nodes:
             write_tokens(node, {"k2": fresh})
-        for node in self.nodes:
-            node.stop()
-        starts = [threading.Thread(target=node.start) for node in self.nodes]
-        for start in starts:
-            start.start()
-        for start in starts:
-            start.join()
-        self.cluster.leader()
+        self.restart_all()
         with self.cluster.stranger(7) as late:
             run(late)
             eventually(lambda: "the bootstrap token is not accepted" in late.log(), "the old token is refused")
