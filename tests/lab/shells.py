@@ -1,5 +1,4 @@
 """Types into an interactive bash, zsh or fish on a pseudo-terminal, with the completion script of neuwerkctl loaded."""
-import json
 import os
 import pty
 import select
@@ -15,10 +14,12 @@ START = {"bash": ["bash", "--norc", "--noprofile", "-i"], "zsh": ["zsh", "-f", "
 SETUP = {
     "bash": "PS1=ready'> '; source <(neuwerkctl completion bash)",
     "zsh": "PS1=ready'> '; bindkey -e; autoload -U compinit; compinit -u; source <(neuwerkctl completion zsh)",
-    "fish": "function fish_prompt; echo -n ready'> '; end; fish_default_key_bindings; neuwerkctl completion fish | source",
+    "fish": "function fish_prompt; echo -n ready'> '; end; fish_default_key_bindings; set fish_autosuggestion_enabled 0; "
+            "neuwerkctl completion fish | source",
 }
 # Prints its arguments as the shell has split them.
-SHOW = "#!/usr/bin/python3 -IS\nimport json, sys\nprint('words=' + json.dumps(sys.argv[2:]) + '=end')\n"
+SEPARATOR = "\x1f"
+SHOW = f"#!/bin/sh\nIFS='{SEPARATOR}'\nprintf 'words=%s=end\\n' \"$*\"\n"
 TAB, START_OF_LINE = "\t", "\x01"
 
 
@@ -63,5 +64,4 @@ class Shell:
         """Types `neuwerkctl LINE`, Tab and `then`. Returns the arguments that neuwerkctl would get, without running it."""
         shown = self._type(f"neuwerkctl {line}{TAB}{then}{START_OF_LINE}./show \n", until="=end")
         self.screen = self._read(shown, PROMPT, shown.index("=end"))
-        words: list[str] = json.loads(shown.partition("words=")[2].partition("=end")[0])
-        return words
+        return shown.partition("words=")[2].partition("=end")[0].split(SEPARATOR)[1:]

@@ -14,10 +14,18 @@ HEADER = "// What this file is for.\n#pragma once\n"
 
 
 class Tidy(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.tree = cls.folder / "tree"
+        cls().make_tree()
+        cls.clean = cls.tree.rename(cls.folder / "clean")
+
     def setUp(self):
-        self.folder = tempfile.TemporaryDirectory()
-        self.addCleanup(self.folder.cleanup)
-        self.tree = Path(self.folder.name)
+        shutil.copytree(self.clean, self.tree)
+        self.addCleanup(shutil.rmtree, self.tree)
+
+    def make_tree(self):
         for name in ("scripts/tidy", "scripts/lib", "LAYERS", ".clang-format", "bpf/abi/verdict.h", LOCK_FILE, LICENCES):
             target = self.tree / name
             target.parent.mkdir(parents=True, exist_ok=True)
