@@ -14,8 +14,7 @@ START = {"bash": ["bash", "--norc", "--noprofile", "-i"], "zsh": ["zsh", "-f", "
 SETUP = {
     "bash": "PS1=ready'> '; source <(neuwerkctl completion bash)",
     "zsh": "PS1=ready'> '; bindkey -e; autoload -U compinit; compinit -u; source <(neuwerkctl completion zsh)",
-    "fish": "function fish_prompt; echo -n ready'> '; end; fish_default_key_bindings; set fish_autosuggestion_enabled 0; "
-            "neuwerkctl completion fish | source",
+    "fish": "function fish_prompt; echo -n ready'> '; end; fish_default_key_bindings; neuwerkctl completion fish | source",
 }
 # Prints its arguments as the shell has split them.
 SEPARATOR = "\x1f"
