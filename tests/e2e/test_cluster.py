@@ -2,7 +2,6 @@
 import contextlib
 import sqlite3
 import stat
-import threading
 import time
 from pathlib import Path
 
@@ -193,13 +192,8 @@ class ThreeNodes(ClusterTest):
         alone.launch()
         eventually(lambda: alone.http("/ready")[0] == 503, "it answers while it looks for a leader")
         self.assertEqual(alone.stop(), 0, "SIGTERM amid its start")
-        starts = [threading.Thread(target=node.start) for node in self.nodes]
         begin = time.monotonic()
-        for start in starts:
-            start.start()
-        for start in starts:
-            start.join()
-        self.cluster.leader()
+        self.cluster.start_all()
         measured(f"three killed nodes were ready again after {time.monotonic() - begin:.2f} s")
         for node in self.nodes:
             self.cluster.heal(node)

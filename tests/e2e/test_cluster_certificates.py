@@ -7,7 +7,6 @@ import socket
 import subprocess
 import threading
 import time
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from lab.alerts import await_alert
@@ -100,9 +99,7 @@ class ShortLives(ClusterTest):
         """Also resets the pause between two renewals, which doubles up to a minute while each new certificate is due at once."""
         for node in self.nodes:
             node.stop()
-        with ThreadPoolExecutor() as pool:
-            list(pool.map(lambda node: node.start(), self.nodes))
-        self.cluster.leader()
+        self.cluster.start_all()
 
     def remove(self, node):
         uuid = uuid_of(node)

@@ -15,6 +15,7 @@ import signal
 import subprocess
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 import unittest
 from pathlib import Path
 
@@ -188,6 +189,12 @@ class Cluster:
                 yield node
             finally:
                 self.nodes.remove(node)
+
+    def start_all(self):
+        """Starts the nodes at once, because none becomes ready without a majority."""
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(lambda node: node.start(), self.nodes))
+        self.leader()
 
     def running(self):
         return [node for node in self.nodes if node.is_running()]
