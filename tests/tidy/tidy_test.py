@@ -16,35 +16,37 @@ HEADER = "// What this file is for.\n#pragma once\n"
 class Tidy(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        cls.tree = cls.folder / "tree"
-        cls().make_tree()
-        cls.clean = cls.tree.rename(cls.folder / "clean")
+        cls.tree = Path(cls.enterClassContext(tempfile.TemporaryDirectory())) / "tree"
+        cls.make_tree()
+        cls.clean = cls.tree.rename(cls.tree.with_name("clean"))
 
     def setUp(self):
         shutil.copytree(self.clean, self.tree)
         self.addCleanup(shutil.rmtree, self.tree)
 
-    def make_tree(self):
+    @classmethod
+    def make_tree(cls):
         for name in ("scripts/tidy", "scripts/lib", "LAYERS", ".clang-format", "bpf/abi/verdict.h", LOCK_FILE, LICENCES):
-            target = self.tree / name
+            target = cls.tree / name
             target.parent.mkdir(parents=True, exist_ok=True)
             copy = shutil.copytree if (ROOT / name).is_dir() else shutil.copy
             copy(ROOT / name, target)
-        self.write("docs/internals/life-of-a-packet.md", "# Life of a packet\n")
-        self.write("docs/internals/life-of-a-policy-write.md", "# Life of a policy write\n")
-        self.write("userspace/base/base.h", HEADER)
-        self.write("userspace/policy/policy.h", HEADER)
-        self.write("userspace/policy/inner.h", HEADER)
-        self.tidy("--fix")
+        cls.write("docs/internals/life-of-a-packet.md", "# Life of a packet\n")
+        cls.write("docs/internals/life-of-a-policy-write.md", "# Life of a policy write\n")
+        cls.write("userspace/base/base.h", HEADER)
+        cls.write("userspace/policy/policy.h", HEADER)
+        cls.write("userspace/policy/inner.h", HEADER)
+        cls.tidy("--fix")
 
-    def write(self, name, text):
-        path = self.tree / name
+    @classmethod
+    def write(cls, name, text):
+        path = cls.tree / name
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text)
 
-    def tidy(self, *words, builds=False):
-        done = subprocess.run([sys.executable, self.tree / "scripts/tidy", *([] if builds else ["--no-lint"]), *words],
+    @classmethod
+    def tidy(cls, *words, builds=False):
+        done = subprocess.run([sys.executable, cls.tree / "scripts/tidy", *([] if builds else ["--no-lint"]), *words],
                               capture_output=True, text=True)
         return done.returncode, done.stdout + done.stderr
 
