@@ -1,4 +1,5 @@
 """Tests which tokens end together with the token that created them."""
+import time
 import unittest
 
 from lab.appliance import eventually, main
@@ -60,6 +61,15 @@ class OneNode(unittest.TestCase):
         self.assertEqual(accepted(*family), [False] * 3)
         again = eventually(lambda: (made := Holder.person(self.node, "bob")).role() and made, "a token of a later second")
         self.assertEqual(accepted(again.create("later")), [True])
+
+    def test_a_user_who_is_disabled_at_the_end_of_a_second_has_no_token_that_cannot_create_others(self) -> None:
+        people = []
+        for lead_ms in (2, 4, 8, 16):
+            time.sleep((-lead_ms / 1000 - time.time()) % 1)  # Tokens are dated by the real clock, in seconds.
+            self.assertEqual(self.node.api("POST", "/api/v1/events", {"topic": "user.disabled", "subject": f"ian-{lead_ms}"})[0] // 100, 2)
+            people.append(Holder.person(self.node, f"ian-{lead_ms}"))
+        for index, person in enumerate(people):
+            self.assertEqual(accepted(person), [bool(person.role()) and accepted(person.create(f"of ian {index}"))[0]])
 
     def test_an_option_keeps_them_and_a_second_revocation_ends_them(self) -> None:
         for name, command in (("cat", ["auth", "token", "revoke", "-"]), ("dan", ["auth", "session", "end-all", "dan"])):

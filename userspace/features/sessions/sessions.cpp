@@ -193,6 +193,11 @@ Result<> Sessions::revoke_created(const TokenOrigin &origin, const EventRequest 
 	const std::int64_t until_ms = is_user ? event.restriction.until_ms : never_ms;
 	EmittedEvent last = NW_TRY(broadcast(is_user ? topic::user : topic::token,
 					     created_with(is_user ? origin.sub : origin.token_id), until_ms));
+	// Both events cover the tokens up to their own second. A token of a second between them would be
+	// valid, but could create no valid token.
+	if (event.restriction.topic == topic::user &&
+	    fabric_.event_log().now_ms() / 1000 != event.restriction.since_ms / 1000)
+		last = NW_TRY(broadcast(topic::user, origin.sub, until_ms));
 	const auto found = NW_TRY(find_created_tokens(cluster_.store(), origin, context_.now_ms()));
 	for (const identity::TokenMeta &token : found.certain) {
 		// The list is full, so the tokens that this one has created do not name the origin.
