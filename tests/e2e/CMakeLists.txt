@@ -15,7 +15,7 @@ nw_timing(e2e_fairness e2e_first_burst e2e_reporting)
 
 nw_mostly_waits(e2e_blocks e2e_distribution_trust e2e_failover e2e_ipv6 e2e_released_fabric)
 nw_generic_mode(e2e_api e2e_clock_battery e2e_completion e2e_confirm e2e_full_disks e2e_interception_ca e2e_output_formats
-	e2e_policy_review e2e_released_commands e2e_rule_edits e2e_unknown_names)
+	e2e_policy_review e2e_privileges e2e_released_commands e2e_rule_edits e2e_unknown_names)
 
 nw_variant_cases(e2e_cluster_agreement *_leaderless_*)
 nw_variant_cases(e2e_cluster_certificates LongAway.*)

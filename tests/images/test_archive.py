@@ -8,6 +8,7 @@ from hostname_rule import MANUAL_REQUEST, POLICY, check_hostname_rule, check_htt
 from lab.appliance import eventually, main
 from lab.hosts import FAR, Host
 from lab.neighbourhood import Neighbourhood
+from lab.privileges import check_processes
 from lab.reader import Reader
 
 
@@ -56,6 +57,7 @@ class Archive(unittest.TestCase):
         self.start()
         self.apply(with_http_rule(POLICY))
         check_http_rule(self.client)
+        check_processes(self.shell, "$(cat /run/played-neuwerkd.pid)")
         for library, expected in (("libarchive", []), ("libyaml-0", ["neuwerk-proxy"]), ("libnuma", ["neuwerk-dataplane"])):
             before = self.children()
             self.shell(f"for file in /opt/neuwerk/lib/{library}.so.*; do cp $file new && mv new $file; done && systemctl restart neuwerkd")

@@ -12,10 +12,10 @@ from lab.appliance import ROOT, main, shell
 from lab.guest_site import namespace, scratch
 from lab.hosts import APPLIANCE, FAR, SERVER, TcpServer
 from lab.neighbourhood import DnsServer, serve_page
+from lab.privileges import check_processes
 
 EXAMPLE = ROOT / "userspace/packaging/container/compose"
 GATEWAY = "172.30.0.1"
-PROXY_CAPABILITIES = ("SETUID", "SETGID", "KILL")
 
 
 def example_service():
@@ -70,7 +70,7 @@ class Container(unittest.TestCase):
 
     def test_a_hostname_rule_holds_across_restarts_and_a_stopped_container_forwards_nothing(self):
         for signal, exit_code in (("KILL", 137), ("TERM", 0)):
-            process = self.start(without=PROXY_CAPABILITIES)
+            process = self.start()
             check_hostname_rule(self.client, GATEWAY)
             built.run(*self.runc, "exec", self.name, *example_service()["healthcheck"]["test"][1:])
             self.assertIn("failover", built.run("ip", "netns", "exec", "nw-oci-gate", *MANUAL_REQUEST.split()))
@@ -83,6 +83,7 @@ class Container(unittest.TestCase):
         self.policy.write_text(with_http_rule(self.policy.read_text()))
         built.run(*self.runc, "kill", self.name, "HUP")
         check_http_rule(self.client, GATEWAY)
+        check_processes(lambda script: built.run("sh", "-c", script), json.loads(built.run(*self.runc, "state", self.name))["pid"])
 
     def test_a_wrong_setup_names_its_cause(self):
         for options, cause in (({"without": ["SYS_ADMIN"]}, "SYS_ADMIN"), ({"NEUWERK_GATEWAY": ""}, "set NEUWERK_GATEWAY"),

@@ -14,6 +14,7 @@ from lab.guest_site import Download, Site, scratch
 from lab.hosts import APPLIANCE, FAR
 from lab.machine import Machine
 from lab.neighbourhood import DnsServer, serve_page
+from lab.privileges import check_processes
 from lab.reader import Reader
 
 GAP_LIMIT_S = 2  # for the emulator too, on a host that does nothing else
@@ -112,6 +113,7 @@ class Packages(unittest.TestCase):
         self.assertNotIn("Hello", fetch())
         users = self.vm.run("for pid in $(pidof neuwerk-proxy); do stat -c %U /proc/$pid; done")  # the proxy and its socket helper
         self.assertEqual(set(users.split()), {"neuwerk-proxy"})
+        check_processes(self.vm.run, "$(systemctl show --value --property MainPID neuwerkd)")
         self.vm.run(f"echo {shlex.quote(before)} | neuwerkctl policy apply --yes -")
 
     def check_log_shipper(self) -> None:

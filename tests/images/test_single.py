@@ -13,13 +13,14 @@ from lab.appliance import ROOT, eventually, main, measured, shell
 from lab.guest_site import ALLOWED, DENIED, Site, scratch
 from lab.hosts import APPLIANCE, CLIENT, SERVER, Host
 from lab.machine import Answer, in_terminal
+from lab.privileges import check_processes
 from lab.qemu import mac_of
 from lab.reader import Reader
 
 USER_DATA = (EXAMPLES / "single" / "user-data").read_text()
 DAEMON = "$(systemctl show --value --property MainPID neuwerkd)"
 CAPABILITIES = {"dac_read_search", "net_bind_service", "net_admin", "net_raw", "ipc_lock", "sys_admin", "perfmon", "bpf", "sys_nice",
-                "setuid", "setgid", "kill"}  # The proxy runs as another user.
+                "setuid", "setgid", "kill", "chown"}  # of the helper
 NETWORK_DATA = {
     "links": [{"id": f"card{card}", "type": "phy", "ethernet_mac_address": mac_of(1, card)} for card in (0, 1)],
     "networks": [
@@ -97,7 +98,8 @@ class Single(unittest.TestCase):
         self.assertIn("failover", built.read_from_image("/usr/share/neuwerk/manual/index.html", self.folder / "index.html").read_text())
 
     def check_sandbox(self, vm: ImageVm) -> None:
-        held = vm.run(f"grep ^CapEff: /proc/{DAEMON}/status")
+        held = vm.run("grep ^CapEff: /proc/$(pgrep -x neuwerk-helper)/status")
+        check_processes(vm.run, DAEMON)
         names = built.run("capsh", f"--decode={held.split()[1]}").strip().partition("=")[2]
         self.assertEqual({name.removeprefix("cap_") for name in names.split(",")}, CAPABILITIES)
         mounts = dict(line.split()[:2] for line in vm.run(f"findmnt -rnN {DAEMON} -o TARGET,VFS-OPTIONS").splitlines())

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from lab.appliance import eventually, main, measured
 from lab.origins import Origin
+from lab.privileges import check_processes
 from workstation import TIMEOUT_S, USER, WorkstationTest, descendants, is_running
 
 BOUNDING_SET = f"{1 << 10 | 1 << 13:016x}"  # A program with such a file capability, as ping has, could not start otherwise.
@@ -39,8 +40,8 @@ class Process(WorkstationTest):
         child = self.start(script, "env", "--default-signal", "setsid", "--ctty", stdin=terminal)
         keyboard.write(b"\x03")
         self.assertEqual(child.stdout.readline(), "interrupted\n")
-        names = {Path(f"/proc/{pid}/comm").read_text().strip() for pid in Path(f"/proc/{child.pid}/task/{child.pid}/children").read_text().split() if is_running(pid)}
-        self.assertLessEqual({"neuwerkd"}, names)
+        names = {Path(f"/proc/{pid}/comm").read_text().strip(): pid for pid in Path(f"/proc/{child.pid}/task/{child.pid}/children").read_text().split() if is_running(pid)}
+        check_processes(lambda script: self.machine.run("sh", "-c", script).stdout, names["neuwerkd"])
         child.terminate()
         self.assertEqual((child.wait(TIMEOUT_S), child.stdout.read()), (-signal.SIGTERM, ""))
 

@@ -1,6 +1,7 @@
 // The few file operations that durable state needs, over POSIX.
 #include "base/files.h"
 
+#include "base/delegated_files.h"
 #include "base/fd.h"
 #include "base/read_limit.h"
 #include "base/text.h"
@@ -32,7 +33,7 @@ Error system_error(std::string_view what, std::string_view object, int error_num
 
 Result<std::string> SystemFiles::read(const std::string &path)
 {
-	const Fd file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
+	const Fd file = open_file(path, FilePurpose::read);
 	if (!file)
 		return std::unexpected(system_error("open", path, errno));
 	return read_to_end(file.get(), path);
@@ -40,7 +41,7 @@ Result<std::string> SystemFiles::read(const std::string &path)
 
 Result<> SystemFiles::write_synced(const std::string &path, std::string_view content)
 {
-	const Fd file(open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
+	const Fd file = open_file(path, FilePurpose::replace);
 	if (!file)
 		return std::unexpected(system_error("create", path, errno));
 	while (!content.empty()) {
@@ -58,25 +59,21 @@ Result<> SystemFiles::write_synced(const std::string &path, std::string_view con
 
 Result<> SystemFiles::rename(const std::string &from, const std::string &to)
 {
-	if (::rename(from.c_str(), to.c_str()) != 0)
+	if (!change_file(FileChange::rename, from, to))
 		return std::unexpected(system_error("rename", text(from, " to ", to), errno));
 	return {};
 }
 
 Result<> SystemFiles::remove(const std::string &path)
 {
-	if (unlink(path.c_str()) != 0 && errno != ENOENT)
+	if (!change_file(FileChange::remove, path) && errno != ENOENT)
 		return std::unexpected(system_error("remove", path, errno));
 	return {};
 }
 
 Result<> SystemFiles::sync_directory(const std::string &path)
 {
-	const Fd directory(open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-	if (!directory)
-		return std::unexpected(system_error("open", path, errno));
-	// EINVAL: a filesystem that orders names by itself, as some over the network do.
-	if (fsync(directory.get()) != 0 && errno != EINVAL)
+	if (!change_file(FileChange::sync_directory, path))
 		return std::unexpected(system_error("fsync", path, errno));
 	return {};
 }
@@ -85,7 +82,7 @@ Result<> make_directories(const std::string &path)
 {
 	for (std::size_t end = path.find('/', 1);; end = path.find('/', end + 1)) {
 		const std::string part = path.substr(0, end);
-		if (mkdir(part.c_str(), 0755) != 0 && errno != EEXIST)
+		if (!change_file(FileChange::make_directory, part) && errno != EEXIST)
 			return std::unexpected(system_error("create directory", part, errno));
 		if (end == std::string::npos)
 			return {};
@@ -102,7 +99,7 @@ std::string directory_of(const std::string &path)
 
 Result<> set_mode(const std::string &path, mode_t mode)
 {
-	if (chmod(path.c_str(), mode) != 0)
+	if (mode == 0600 ? !change_file(FileChange::make_private, path) : chmod(path.c_str(), mode) != 0)
 		return std::unexpected(system_error("chmod", path, errno));
 	return {};
 }
@@ -114,7 +111,7 @@ constexpr mode_t created_mode = 0600; // by write_synced()
 // Durable, as the content is: the file gets its name only afterwards.
 Result<> set_mode_synced(const std::string &path, mode_t mode)
 {
-	const Fd file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
+	const Fd file = open_file(path, FilePurpose::read);
 	if (!file)
 		return std::unexpected(system_error("open", path, errno));
 	if (fchmod(file.get(), mode) != 0)

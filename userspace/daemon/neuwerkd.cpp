@@ -1,7 +1,7 @@
 // Puts the parts of neuwerkd together, starts them in order and takes them down in reverse.
 //
-//   no forwarding by the kernel → configuration → lock → directories → the poller, on what is pinned →
-//   settings of the host → is anybody cut off? → SNAT address → corridor → daemon.cpp
+//   no forwarding by the kernel → configuration → lock → the helper, and the change of user →
+//   the poller, on what is pinned → settings of the host → lockout check → corridor → daemon.cpp
 //
 // Whatever fails before the corridor has touched no packet of this host. What fails later leaves in force
 // what is pinned, and the poller; only a host that never had an appliance is given back.
@@ -9,12 +9,15 @@
 
 #include "base/error_codes.h"
 #include "base/files.h"
+#include "base/helper/helper.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "daemon/daemon.h"
 #include "controller/host/address_conflicts.h"
 #include "controller/host/host.h"
 #include "controller/host/lockout.h"
+#include "controller/recovery/restart_process.h"
+#include "daemon/helper/helper_process.h"
 #include "daemon/idle_enforcer.h"
 #include "controller/supervision/notify.h"
 #include "daemon/start_failures.h"
@@ -25,7 +28,6 @@
 #include "proto/grpc_tuning.h"
 
 #include <csignal>
-#include <filesystem>
 #include <thread>
 
 namespace neuwerk::daemon {
@@ -89,49 +91,6 @@ void stop_forwarding()
 				  closed.error().what));
 }
 
-Result<> ask_about_lockout(const LockoutGuard &guard, const Config &config, const HostBefore &before)
-{
-	SystemFiles files;
-	const auto host = view_host(files, own_ports_of(before));
-	if (host)
-		return guard.ask(config, *host, program_of);
-	log::warning(text("cannot check whether starting cuts off access to this host: ", host.error().what));
-	return {};
-}
-
-// What cannot be done yet is no reason to enforce nothing: the daemon goes on trying.
-void prepare_ports(const Config &config, const Facts &facts, HostBefore &before)
-{
-	if (const auto prepared = prepare_geneve(config); !prepared)
-		log::warning(prepared.error().what);
-	for (const dataplane::PortSpec &port : config.dataplane.ports)
-		if (const auto changed = change_port_settings(before, port.interface); !changed)
-			log::warning(changed.error().what);
-	for (const dataplane::PortSpec &port : config.dataplane.ports)
-		if (const auto changed = ignore_client_routers(before, port); !changed)
-			log::warning(changed.error().what);
-	if (const auto removed = remove_stale_snat_addresses(config.dataplane, facts, before); !removed)
-		log::warning(removed.error().what);
-	remember_snat_address(config.dataplane, facts, has_served(config), before);
-	if (const auto ensured = ensure_snat_address(config.dataplane, facts); !ensured)
-		log::warning(ensured.error().what);
-}
-
-Result<dataplane::Corridor> open_datapath(const Config &config)
-{
-	const auto remember = [state = config.paths.state](const dataplane::NicSetting &old) {
-		SystemFiles files;
-		HostBefore before(files, state, true);
-		remember_nic_setting(before, old);
-	};
-	return dataplane::Corridor::open({.bpffs = config.paths.bpffs,
-					  .ports = config.dataplane.ports,
-					  .sizes = config.dataplane.sizes,
-					  .forwards_ipv6 = config.dataplane.ipv6,
-					  .remember = remember,
-					  .starts_quickly = config.dataplane.starts_quickly});
-}
-
 // Everything that a start changed, after the programs are gone; forwarding last. Whether there was anything.
 Result<bool> give_host_back(const Config &config)
 {
@@ -156,14 +115,12 @@ Result<bool> give_host_back(const Config &config)
 }
 
 // The very first start of a host leaves nothing behind when it fails.
-void give_up(Supervisor &supervisor, const Config &config)
+void give_up(Supervisor &supervisor)
 {
 	supervisor.stop();
 	for (; !supervisor.stopped(); supervisor.tick())
 		std::this_thread::sleep_for(give_up_step);
-	(void)uninstall_service_plane(config);
-	(void)uninstall_geneve(config);
-	(void)dataplane::Corridor::uninstall(config.paths.bpffs);
+	(void)helper::call(helper::UndoFirstStart{});
 }
 
 // Lives until a signal ends it, or until what only a person can mend does.
@@ -177,14 +134,8 @@ Result<> live(const std::string &config_path, const Config &config, std::unique_
 std::expected<void, Failure> live_without_ports(const std::string &config_path, const Config &config,
 						StandingPoller &poller, Notify &notify)
 {
-	std::error_code unused;
-	if (std::filesystem::exists(config.paths.bpffs + "/config", unused))
-		return failed(
-			StartStep::configuration,
-			{ErrorKind::invalid_argument,
-			 text("dataplane.ports: missing, but the program pinned in ", config.paths.bpffs,
-			      " would keep enforcing an old policy: list the ports, or run `neuwerkd "
-			      "uninstall`")});
+	if (const auto unused = helper::call(helper::PrepareHost{}); !unused)
+		return failed(StartStep::configuration, unused.error());
 	const auto lived = live(config_path, config, std::make_unique<IdleEnforcer>(), poller, notify);
 	return lived ? std::expected<void, Failure>() : failed(StartStep::records, lived.error());
 }
@@ -195,6 +146,26 @@ bool leaves_host_alone(const std::string &config_path, const ClusterFlags &flags
 	SystemFiles files;
 	const auto config = read_config(files, config_path, flags, config_sections());
 	return config && config->dataplane.ports.empty() && !files.read(config->paths.state + "/data-ports");
+}
+
+// Afterwards this process has no privileges, and sends its requests to `helper`.
+std::expected<Opening, Failure> open_with_helper(const ConfigSource &source,
+						 std::optional<HelperProcess> &helper)
+{
+	if (auto restarted = take_restart_state()) {
+		if (restarted->is_helper)
+			resume_helper(source, std::move(restarted->socket));
+		helper.emplace(std::move(restarted->socket));
+		return open_parts(source.path, source.flags);
+	}
+	if (!leaves_host_alone(source.path, source.flags))
+		stop_forwarding();
+	auto opening = NW_TRY(open_parts(source.path, source.flags));
+	auto socket = fork_helper(source, opening.config);
+	if (!socket)
+		return failed(StartStep::host, socket.error());
+	helper.emplace(std::move(*socket));
+	return opening;
 }
 
 std::expected<void, Failure> start_and_live(const std::string &config_path, const Config &config,
@@ -216,24 +187,22 @@ std::expected<void, Failure> start_and_live(const std::string &config_path, cons
 	if (config.dataplane.run_poller)
 		poller.begin();
 	const bool is_first = !has_served(config);
-	HostBefore before(files, config.paths.state, !is_first);
-	if (const auto changed = change_settings(before); !changed)
+	if (const auto changed = helper::call(helper::PrepareHost{}); !changed)
 		return failed(StartStep::host, changed.error());
-	LockoutGuard guard(files, config.paths.state, !is_first);
-	if (const auto safe = ask_about_lockout(guard, config, before); !safe)
+	if (const auto safe = helper::call(helper::CheckLockout{}); !safe)
 		return failed(StartStep::lockout, safe.error());
-	prepare_ports(config, *facts, before);
-	auto corridor = open_datapath(config);
+	auto corridor = helper::call(helper::OpenDatapath{}).and_then([&] {
+		return dataplane::Corridor::open(datapath_spec_of(config));
+	});
 	if (!corridor)
 		return failed(StartStep::corridor, corridor.error());
-	guard.remember(config.dataplane);
 	const bool had_policy = !is_first || corridor->generation() != 0;
 	const auto lived = live(config_path, config,
 				std::make_unique<dataplane::Corridor>(std::move(*corridor)), poller, notify);
 	if (lived)
 		return {};
 	if (!had_policy)
-		give_up(poller.supervisor, config);
+		give_up(poller.supervisor);
 	return failed(StartStep::records, lived.error());
 }
 
@@ -242,9 +211,8 @@ std::expected<void, Failure> start_and_live(const std::string &config_path, cons
 int run(const std::string &config_path, const ClusterFlags &flags)
 {
 	Notify notify = Notify::from_environment();
-	if (!leaves_host_alone(config_path, flags))
-		stop_forwarding();
-	const auto opening = open_parts(config_path, flags);
+	std::optional<HelperProcess> helper;
+	const auto opening = open_with_helper({config_path, flags, config_sections()}, helper);
 	const auto lived = opening ? start_and_live(config_path, opening->config, notify)
 				   : std::unexpected(opening.error());
 	if (lived)

@@ -235,7 +235,6 @@ public:
 private:
 	struct State;
 	explicit Corridor(std::unique_ptr<State> state);
-	[[nodiscard]] static Result<Corridor> open_all(const CorridorSpec &spec);
 	std::unique_ptr<State> state_;
 };
 

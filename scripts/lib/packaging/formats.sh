@@ -66,8 +66,8 @@ pack_oci() {
 		for tool in sh arping awk cat ls mkdir mount; do ln -s busybox bin/$tool; done
 		LC_ALL=C
 		awk 1 usr/share/ca-certificates/mozilla/*.crt >etc/ssl/certs/ca-certificates.crt
-		printf '%s\n' root:x:0:0::/:/bin/sh neuwerk-proxy:x:990:990::/:/bin/false >etc/passwd
-		printf '%s\n' root:x:0: neuwerk-proxy:x:990: >etc/group
+		printf '%s\n' root:x:0:0::/:/bin/sh neuwerk-proxy:x:990:990::/:/bin/false neuwerkd:x:991:991::/:/bin/false >etc/passwd
+		printf '%s\n' root:x:0: neuwerk-proxy:x:990: neuwerkd:x:991: >etc/group
 		cp -a "$scratch/neuwerk" opt/
 	)
 	reproducible_tar -C "$image" -f "$scratch/layer.tar" .

@@ -2,6 +2,7 @@
 #include "api/http/listeners.h"
 
 #include "base/address.h"
+#include "base/delegated_files.h"
 #include "base/files.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -22,16 +23,6 @@ using boost::system::error_code;
 using Local = asio::local::stream_protocol;
 
 namespace {
-
-// Returns whether a process listens at `path`.
-bool is_served(const std::string &path)
-{
-	asio::io_context context;
-	Local::socket socket(context);
-	error_code error;
-	(void)socket.connect(Local::endpoint(path), error);
-	return !error;
-}
 
 } // namespace
 
@@ -88,27 +79,12 @@ Result<> Listeners::open_unix(const std::string &path)
 	const auto refused = [&](std::string_view why) {
 		return fail(ErrorKind::unavailable, text("api socket ", path, ": ", why));
 	};
-	if (path.size() >= sizeof(sockaddr_un{}.sun_path))
-		return refused(
-			text("the path is longer than ", sizeof(sockaddr_un{}.sun_path) - 1, " bytes"));
-	struct stat found {};
-	if (lstat(path.c_str(), &found) == 0) {
-		if (!S_ISSOCK(found.st_mode))
-			return refused("the path exists and is not a socket");
-		if (is_served(path))
-			return refused("another process serves it");
-		(void)unlink(path.c_str()); // left by a process that is gone
-	}
 	error_code error;
-	(void)unix_.open(Local(), error);
-	if (!error)
-		(void)unix_.bind(Local::endpoint(path), error);
-	if (error)
+	if (unix_.open(Local(), error))
 		return refused(error.message());
+	if (const auto bound = bind_private_socket(unix_.native_handle(), path); !bound)
+		return refused(bound.error().what);
 	unix_path_ = path;
-	// Set the mode before listen(), so that no client can connect until it is 0600.
-	if (chmod(path.c_str(), S_IRUSR | S_IWUSR) != 0)
-		return std::unexpected(system_error("api socket", path, errno));
 	(void)unix_.listen(asio::socket_base::max_listen_connections, error);
 	if (error)
 		return refused(error.message());
@@ -128,7 +104,7 @@ void Listeners::close()
 	tcp_retry_.cancel();
 	unix_retry_.cancel();
 	if (!unix_path_.empty())
-		(void)unlink(unix_path_.c_str());
+		(void)change_file(FileChange::remove, unix_path_);
 	unix_path_.clear();
 }
 

@@ -1,13 +1,13 @@
 // Needs no login, so it serves only plain names with known suffixes below one directory.
 #include "api/http/manual_files.h"
 
+#include "base/delegated_files.h"
 #include "base/files.h"
 #include "base/own_directory.h"
 #include "base/text.h"
 
 #include <algorithm>
 #include <array>
-#include <filesystem>
 
 namespace neuwerk::api {
 
@@ -36,8 +36,7 @@ bool is_plain_path(std::string_view path)
 
 Response not_found(const std::string &directory)
 {
-	std::error_code ignored;
-	const bool is_installed = std::filesystem::exists(directory + "/index.html", ignored);
+	const bool is_installed = file_exists(directory + "/index.html");
 	return {.status = 404,
 		.body = is_installed ? "The manual has no such page. Its index is at /manual/.\n"
 				     : "The manual is not installed. In a source checkout, build it with:\n"

@@ -1,6 +1,7 @@
 // Creates an SSL_CTX from two PEM files.
 #include "api/http/tls_context.h"
 
+#include "base/delegated_files.h"
 #include "base/text.h"
 
 #include <openssl/ssl.h>
@@ -45,10 +46,10 @@ Result<TlsContext> make_tls_context(const std::string &certificate_path, const s
 	SSL_CTX_set_session_cache_mode(raw, SSL_SESS_CACHE_OFF);
 	SSL_CTX_set_alpn_select_cb(raw, choose_protocol, nullptr);
 	error_code error;
-	(void)context->use_certificate_chain_file(certificate_path, error);
+	(void)context->use_certificate_chain_file(ReadablePath(certificate_path).c_str(), error);
 	if (error)
 		return refused(certificate_path, error);
-	(void)context->use_private_key_file(key_path, asio::ssl::context::pem, error);
+	(void)context->use_private_key_file(ReadablePath(key_path).c_str(), asio::ssl::context::pem, error);
 	if (error)
 		return refused(key_path, error);
 	if (SSL_CTX_check_private_key(raw) != 1)

@@ -1,6 +1,7 @@
 // secret.key: the file that opens every sealed record of this node.
 #include "base/crypto/crypto.h"
 
+#include "base/delegated_files.h"
 #include "base/files.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -19,7 +20,7 @@ constexpr const char *local_kid = "local-v1";
 Result<> refuse_readable_by_others(const std::string &path)
 {
 	struct stat found;
-	if (stat(path.c_str(), &found) != 0)
+	if (!stat_file(path, found))
 		return std::unexpected(system_error("stat", path, errno));
 	if ((found.st_mode & 077) != 0)
 		return fail(ErrorKind::forbidden,

@@ -7,6 +7,7 @@
 #include "base/timestamps.h"
 #include "base/crypto/crypto.h"
 #include "base/crypto/seal.h"
+#include "base/delegated_files.h"
 #include "base/json_fields.h"
 
 #include <boost/json.hpp>
@@ -246,7 +247,7 @@ Result<BootstrapTokens> parse_bootstrap_tokens(std::string_view bytes)
 Result<BootstrapTokens> load_bootstrap_tokens(Files &files, const std::string &path)
 {
 	struct stat found;
-	if (stat(path.c_str(), &found) != 0) {
+	if (!stat_file(path, found)) {
 		auto error = system_error("bootstrap token: unreadable", path, errno);
 		return std::unexpected(std::move(error));
 	}

@@ -8,6 +8,7 @@
 #include "cluster/pki/certificate_names.h"
 #include "cluster/pki/framing.h"
 #include "base/crypto/pki.h"
+#include "base/delegated_files.h"
 
 #include <sys/stat.h>
 
@@ -57,7 +58,7 @@ Result<std::optional<std::string>> read_if_there(Files &files, const std::string
 bool is_there(const std::string &path)
 {
 	struct stat found;
-	return lstat(path.c_str(), &found) == 0;
+	return lstat(path.c_str(), &found) == 0 || file_exists(path);
 }
 
 // The name contains the time. A further reset within the same second appends a number.

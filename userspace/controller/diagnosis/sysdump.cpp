@@ -56,8 +56,7 @@ std::vector<Command> commands()
 		{"system/commands/ip-route.txt", {"ip", "route", "show", "table", "all"}},
 		{"system/commands/ip-rule.txt", {"ip", "rule"}},
 		{"system/commands/ip-neighbour.txt", {"ip", "-statistics", "neighbour"}},
-		{"system/journal/neuwerk-service.log",
-		 {"journalctl", "--no-pager", "--lines", "2000", "--unit", "neuwerkd.service"}},
+		{"system/journal/neuwerk-service.log", journal_command()},
 	};
 }
 
@@ -77,6 +76,11 @@ void collect_interfaces(const SysdumpSources &sources, SysdumpCollector &collect
 }
 
 } // namespace
+
+std::vector<std::string> journal_command()
+{
+	return {"journalctl", "--no-pager", "--lines", "2000", "--unit", "neuwerkd.service"};
+}
 
 Result<std::string> sysdump(const SysdumpSources &sources)
 {

@@ -34,6 +34,9 @@ struct SysdumpSources {
 	std::function<CommandOutput(const std::vector<std::string> &words)> run;
 };
 
+// This is the only command of the archive that needs root.
+[[nodiscard]] std::vector<std::string> journal_command();
+
 // Returns a tar.gz file. An unreadable item is listed in summary/manifest.json and is no error.
 [[nodiscard]] Result<std::string> sysdump(const SysdumpSources &sources);
 

@@ -1,6 +1,7 @@
 // Collects files, command output and API responses, and records each failure in the manifest.
 #include "controller/diagnosis/sysdump_collector.h"
 
+#include "base/delegated_files.h"
 #include "base/text.h"
 #include "base/timestamps.h"
 #include "controller/diagnosis/redaction.h"
@@ -28,7 +29,7 @@ struct Content {
 // Files in /proc report the size 0, so this reads until the end.
 Content read_at_most(const std::string &path, std::size_t limit_bytes)
 {
-	std::ifstream stream(path, std::ios::binary);
+	std::ifstream stream(ReadablePath(path).c_str(), std::ios::binary);
 	if (!stream)
 		return {};
 	Content content{.is_there = true, .is_cut = false, .bytes = std::string(limit_bytes + 1, '\0')};

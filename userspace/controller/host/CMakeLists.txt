@@ -1,2 +1,2 @@
 # The host's interfaces, addresses, routes and kernel settings.
-nw_module(host LINK nw_config nw_nic nw_routing TEST_LINK nw_control)
+nw_module(host LINK nw_accounts nw_config nw_helper_client nw_nic nw_routing TEST_LINK nw_control)

@@ -1,6 +1,7 @@
 // Implements ArpTable on the kernel's neighbour tables.
 #include "controller/host/arp_table.h"
 
+#include "base/helper/helper.h"
 #include "base/netlink/tables.h"
 
 namespace neuwerk::daemon {
@@ -32,6 +33,10 @@ public:
 	// sends one every second.
 	void ask(std::uint32_t interface_index, Address address, bool by_broadcast) override
 	{
+		using enum helper::NeighbourAction;
+		if (helper::is_connected())
+			return (void)helper::call(helper::AskNeighbour{by_broadcast ? broadcast : probe,
+								       interface_index, address});
 		auto socket = netlink::Socket::open();
 		if (!socket)
 			return;
@@ -52,6 +57,9 @@ public:
 	// An announcement is a request whose sender and target are both the local address.
 	void announce(std::uint32_t interface_index, Address own_address) override
 	{
+		if (helper::is_connected())
+			return (void)helper::call(helper::AskNeighbour{helper::NeighbourAction::announce,
+								       interface_index, own_address});
 		if (auto socket = netlink::Socket::open()) {
 			const netlink::NeighbourEntry entry{*socket, interface_index, own_address};
 			if (entry.create_and_solicit())

@@ -1,6 +1,7 @@
 // Adds and removes the routing rules and the IPsec policy over netlink.
 #include "controller/host/forwarding.h"
 
+#include "base/helper/helper.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "dataplane/routing/own_rules.h"
@@ -70,11 +71,15 @@ Result<bool> change_rules(routing::RuleChanges (*changes_of)(std::span<const net
 
 Result<> repair_routing_rules()
 {
+	if (helper::is_connected())
+		return helper::call(helper::RepairRoutingRules{});
 	return change_rules(routing::changes_to_repair).transform([](bool) {});
 }
 
 Result<> close_forwarding()
 {
+	if (helper::is_connected())
+		return helper::call(helper::CloseForwarding{});
 	change_ipsec_policy(true);
 	return repair_routing_rules();
 }

@@ -1,6 +1,7 @@
 // Takes the instance lock, and changes and restores the host's kernel and NIC settings.
 #include "controller/host/host.h"
 
+#include "base/accounts/accounts.h"
 #include "base/address.h"
 #include "base/files.h"
 #include "base/log.h"
@@ -36,7 +37,13 @@ std::string own_port_range()
 
 Result<Fd> lock_instance(const std::string &path)
 {
-	Fd file(open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644));
+	constexpr int flags = O_RDWR | O_NOFOLLOW | O_CLOEXEC;
+	Fd file = [&] {
+		const ActingAs owner(owner_of_directory(directory_of(path)));
+		return Fd(open(path.c_str(), flags | O_CREAT, 0644));
+	}();
+	if (!file && errno == EACCES && geteuid() == 0) // The file may belong to root.
+		file = Fd(open(path.c_str(), flags));
 	if (!file)
 		return std::unexpected(system_error("open", path, errno));
 	if (flock(file.get(), LOCK_EX | LOCK_NB) != 0) {

@@ -33,8 +33,13 @@ Result<> write_note(Files &files, const std::string &path, const std::string &co
 	return write_whole(files, path, content);
 }
 
+// The path may come from host-before, which the user of neuwerkd can write.
 Result<> write_setting(const std::string &path, const std::string &content)
 {
+	const bool is_network_setting =
+		path.starts_with("/proc/sys/net/ipv4/") || path.starts_with("/proc/sys/net/ipv6/");
+	if (!(is_network_setting && !path.contains("/../")) && path != "/sys/kernel/rcu_expedited")
+		return fail(ErrorKind::forbidden, text(path, " is not a setting that Neuwerk changes"));
 	const Fd file(open(path.c_str(), O_WRONLY | O_CLOEXEC));
 	if (!file || write(file.get(), content.data(), content.size()) != std::ssize(content))
 		return std::unexpected(system_error("write", path, errno));

@@ -1,6 +1,8 @@
 // Discards the notifications themselves, because each task reads the current state. A lost one does no harm.
 #include "controller/host/host_watch.h"
 
+#include "base/helper/helper.h"
+
 namespace neuwerk::daemon {
 
 Result<> HostWatch::start(EventLoop &loop, std::uint32_t groups, Duration pause, std::function<void()> task,
@@ -8,19 +10,24 @@ Result<> HostWatch::start(EventLoop &loop, std::uint32_t groups, Duration pause,
 {
 	if (loop_)
 		return {};
-	return netlink::Socket::open(protocol, groups).transform([&](netlink::Socket socket) {
-		loop_ = &loop;
-		socket_ = std::move(socket);
-		pause_ = pause;
-		task_ = std::move(task);
-		loop.on_readable(socket_.fd(), [this] {
-			constexpr int datagram_limit_count =
-				4096; // The socket stays readable if more are queued.
-			socket_.drain(datagram_limit_count);
-			is_due_ = true;
-			run();
+	// Only the helper may subscribe to the changes of the firewall.
+	const bool is_delegated = protocol == NETLINK_NETFILTER && helper::is_connected();
+	return netlink::Socket::open(protocol, is_delegated ? 0 : groups)
+		.transform([&](netlink::Socket socket) {
+			if (is_delegated)
+				(void)helper::call(helper::WatchFirewall{Fd(dup(socket.fd()))});
+			loop_ = &loop;
+			socket_ = std::move(socket);
+			pause_ = pause;
+			task_ = std::move(task);
+			loop.on_readable(socket_.fd(), [this] {
+				constexpr int datagram_limit_count =
+					4096; // The socket stays readable if more are queued.
+				socket_.drain(datagram_limit_count);
+				is_due_ = true;
+				run();
+			});
 		});
-	});
 }
 
 void HostWatch::run()

@@ -2,6 +2,7 @@
 #include "controller/host/netlink.h"
 
 #include "base/files.h"
+#include "base/helper/helper.h"
 #include "base/text.h"
 #include "dataplane/nic/attachments.h"
 #include "controller/host/routes.h"
@@ -140,6 +141,8 @@ std::int64_t read_lease_expiry_s(const std::vector<std::string> &interfaces, std
 
 Result<> add_host_address(std::uint32_t interface_index, Address address, std::uint8_t length)
 {
+	if (helper::is_connected())
+		return helper::call(helper::ChangeAddress{interface_index, address, true});
 	const auto request =
 		address_request(RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, interface_index, address, length);
 	return netlink::change(request, {EEXIST}, "add address", format_address(address)).transform([](bool) {
@@ -148,6 +151,8 @@ Result<> add_host_address(std::uint32_t interface_index, Address address, std::u
 
 Result<> remove_host_address(std::uint32_t interface_index, Address address, std::uint8_t length)
 {
+	if (helper::is_connected())
+		return helper::call(helper::ChangeAddress{interface_index, address, false});
 	const auto request = address_request(RTM_DELADDR, 0, interface_index, address, length);
 	return netlink::change(request, {EADDRNOTAVAIL, ENODEV}, "remove address", format_address(address))
 		.transform([](bool) {});

@@ -1,6 +1,7 @@
 // Implements Routes on the kernel's tables.
 #include "controller/host/routes.h"
 
+#include "base/helper/helper.h"
 #include "base/netlink/tables.h"
 #include "dataplane/routing/routing.h"
 
@@ -93,6 +94,9 @@ public:
 	// Without the privilege, only the poller resolves the neighbour.
 	void keep_resolved(std::uint32_t interface_index, Address address) override
 	{
+		if (helper::is_connected())
+			return (void)helper::call(helper::AskNeighbour{helper::NeighbourAction::keep_resolved,
+								       interface_index, address});
 		if (auto socket = netlink::Socket::open())
 			netlink::NeighbourEntry{*socket, interface_index, address}.manage(NLM_F_CREATE |
 											  NLM_F_REPLACE);

@@ -3,13 +3,16 @@
 
 #include "base/fd.h"
 #include "base/files.h"
+#include "base/helper/helper.h"
 #include "base/text.h"
 #include "controller/supervision/program_files.h"
 #include "controller/supervision/spawn.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/file.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -24,18 +27,29 @@ namespace neuwerk::daemon {
 PollerProcess poller_of(const Config &config)
 {
 	const std::string program = program_path(config.dataplane.poller_binary, "neuwerk-dataplane");
-	return PollerProcess({program, "--bpffs", config.paths.bpffs, "--run", config.paths.run,
-			      "--log-level", std::string(log::name(config.log_level))},
-			     config.paths.run + "/dataplane.lock", config.paths.run + "/dataplane.sock");
+	std::vector<std::string> command{program,
+					 "--bpffs",
+					 config.paths.bpffs,
+					 "--run",
+					 config.paths.run,
+					 "--log-level",
+					 std::string(log::name(config.log_level))};
+	for (const dataplane::PortSpec &port : config.dataplane.ports)
+		command.insert(command.end(), {"--interface", port.interface});
+	return {std::move(command), config.paths.run + "/dataplane.lock", poller_socket_of(config)};
 }
 
-PollerProcess::PollerProcess(std::vector<std::string> command, std::string lock, std::string socket)
-    : command_(std::move(command)), lock_(std::move(lock)), socket_(std::move(socket))
+PollerProcess::PollerProcess(std::vector<std::string> command, std::string lock, std::string socket,
+			     helper::StartProgram start)
+    : command_(std::move(command)), lock_(std::move(lock)), socket_(std::move(socket)),
+      start_(std::move(start))
 {
 }
 
 void PollerProcess::launch_standby()
 {
+	if (helper::is_connected())
+		return (void)helper::call(helper::StartStandby{});
 	std::vector<std::string> command = command_;
 	command.emplace_back("--standby");
 	standby_ = spawn(std::move(command)).value_or(0);
@@ -51,11 +65,15 @@ int PollerProcess::standby_state() const
 
 bool PollerProcess::is_standby_starting() const
 {
+	if (helper::is_connected())
+		return helper::call(helper::IsStandbyStarting{}).value_or(false);
 	return standby_ != 0 && standby_state() == 0;
 }
 
 Result<pid_t> PollerProcess::launch()
 {
+	if (helper::is_connected())
+		return helper::call(start_);
 	if (standby_ == 0)
 		return spawn(command_);
 	const bool is_ready = standby_state() == CLD_STOPPED;
@@ -69,6 +87,12 @@ Result<pid_t> PollerProcess::launch()
 
 std::optional<std::string> PollerProcess::reap(pid_t pid)
 {
+	if (helper::is_connected()) { // The supervisor asks often, so the helper is woken only at the end.
+		const Fd process(static_cast<int>(syscall(SYS_pidfd_open, pid, 0)));
+		if (pollfd end{process.get(), POLLIN, 0}; process && poll(&end, 1, 0) == 0)
+			return std::nullopt;
+		return helper::call(helper::ReapProgram{pid}).value_or(std::nullopt);
+	}
 	int status = 0;
 	if (waitpid(pid, &status, WNOHANG) == 0)
 		return std::nullopt;
@@ -79,7 +103,10 @@ std::optional<std::string> PollerProcess::reap(pid_t pid)
 
 void PollerProcess::signal(pid_t pid, int number)
 {
-	kill(pid, number);
+	if (helper::is_connected())
+		(void)helper::call(helper::StopProgram{start_.program, pid, number == SIGKILL});
+	else
+		kill(pid, number);
 }
 
 bool PollerProcess::lock_is_held()

@@ -1,6 +1,7 @@
 // Runs the poller in its own process group without inherited descriptors, and detects it by its lock.
 #pragma once
 
+#include "base/helper/requests.h"
 #include "controller/config/config.h"
 #include "controller/supervision/supervise.h"
 
@@ -9,11 +10,13 @@
 
 namespace neuwerk::daemon {
 
+// In neuwerkd, the helper starts, signals and reaps the process, with its own copy of the command.
 class PollerProcess final : public Launcher {
 public:
 	// `command` is the program and its arguments; `lock` the file that it holds with flock while it
 	// lives; `socket` the one that it serves.
-	PollerProcess(std::vector<std::string> command, std::string lock, std::string socket);
+	PollerProcess(std::vector<std::string> command, std::string lock, std::string socket,
+		      helper::StartProgram start = {});
 
 	[[nodiscard]] Result<pid_t> launch() override;
 	[[nodiscard]] std::optional<std::string> reap(pid_t pid) override;
@@ -33,6 +36,7 @@ private:
 	std::vector<std::string> command_;
 	std::string lock_;
 	std::string socket_;
+	helper::StartProgram start_;
 };
 
 // The poller that the configuration describes.

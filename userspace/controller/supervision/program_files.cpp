@@ -1,6 +1,7 @@
 // Asks the dynamic loader for a program's libraries. The unit's sandbox hides the maps of other processes.
 #include "controller/supervision/program_files.h"
 
+#include "base/helper/helper.h"
 #include "base/own_directory.h"
 #include "base/text.h"
 #include "controller/supervision/run_command.h"
@@ -38,6 +39,18 @@ std::string libraries_identity(const std::string &program)
 		if (const std::size_t start = line.find('/'); start != std::string::npos)
 			identities += file_identity(line.substr(start, line.rfind(" (") - start)) + ' ';
 	return text(std::hash<std::string>()(identities));
+}
+
+std::string binary_identity(helper::Program program, const std::string &path)
+{
+	return helper::is_connected() ? helper::call(helper::IdentifyBinary{program}).value_or("")
+				      : file_identity(path);
+}
+
+std::string libraries_identity(helper::Program program, const std::string &path)
+{
+	return helper::is_connected() ? helper::call(helper::IdentifyLibraries{program}).value_or("")
+				      : libraries_identity(path);
 }
 
 } // namespace neuwerk::daemon

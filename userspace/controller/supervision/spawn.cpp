@@ -23,6 +23,8 @@ Result<pid_t> spawn(std::vector<std::string> command, const SpawnOptions &option
 	posix_spawnattr_init(&attributes);
 	if (options.input >= 0)
 		posix_spawn_file_actions_adddup2(&actions, options.input, STDIN_FILENO);
+	if (!options.directory.empty())
+		posix_spawn_file_actions_addchdir_np(&actions, options.directory.c_str());
 	// A library's descriptor without CLOEXEC would keep our lock and our listening port alive after a
 	// crash.
 	posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);

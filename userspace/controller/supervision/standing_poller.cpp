@@ -1,6 +1,7 @@
 // Decides whether to adopt or replace the poller of an earlier neuwerkd.
 #include "controller/supervision/standing_poller.h"
 
+#include "base/helper/helper.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "controller/supervision/program_files.h"
@@ -23,7 +24,8 @@ std::string note_of(const Config &config, const Facts &facts)
 		return "no ports";
 	const std::string poller = program_path(config.dataplane.poller_binary, "neuwerk-dataplane");
 	std::string note = text("neuwerkd ", file_identity("/proc/self/exe"), "\npoller ",
-				file_identity(poller), "\nlibraries ", libraries_identity(poller), "\nlog ",
+				binary_identity(helper::Program::poller, poller), "\nlibraries ",
+				libraries_identity(helper::Program::poller, poller), "\nlog ",
 				log::name(config.log_level), "\npins ", config.paths.bpffs, '\n');
 	for (std::size_t i = 0; i < facts.size(); i++) {
 		const dataplane::PortSpec &port = config.dataplane.ports[i];
@@ -41,7 +43,7 @@ StandingPoller::StandingPoller(Files &files, const Clock &clock, const Config &c
 {
 	std::error_code code;
 	fits_ = files_.read(note_path_).value_or("") == note_ &&
-		std::filesystem::exists(config.paths.bpffs + "/config", code);
+		std::filesystem::exists(helper::pins_of(config.paths.bpffs) + "/config", code);
 }
 
 void StandingPoller::begin()

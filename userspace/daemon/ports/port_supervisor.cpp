@@ -1,6 +1,7 @@
 // Schedules the reconciliation of the data ports, the gateway probe and the supervision of the poller.
 #include "daemon/ports/port_supervisor.h"
 
+#include "base/helper/helper.h"
 #include "base/log.h"
 #include "controller/host/gateway_probe.h"
 #include "controller/host/host.h"
@@ -23,15 +24,11 @@ constexpr auto settings_period = 30s; // Netlink reports only some of the kernel
 constexpr auto route_pause = 250ms, settings_pause = 100ms;
 
 // Applies the kernel settings to each new device, and adds the static SNAT address.
-Result<> prepare_host(const Config &config, Files &files, const Facts &now, const Facts &before)
+Result<> prepare_host(const Config &config, const Facts &now, const Facts &before)
 {
-	for (std::size_t i = 0; i < now.size() && i < before.size(); i++) {
-		if (now[i].index == 0 || now[i].index == before[i].index)
-			continue;
-		HostBefore host(files, config.paths.state, has_served(config));
-		NW_TRY(change_port_settings(host, now[i].interface));
-		NW_TRY(ignore_client_routers(host, config.dataplane.ports[i]));
-	}
+	for (std::uint32_t i = 0; i < now.size() && i < before.size(); i++)
+		if (now[i].index != 0 && now[i].index != before[i].index)
+			NW_TRY(helper::call(helper::PreparePort{i}));
 	return ensure_snat_address(config.dataplane, now);
 }
 
@@ -40,16 +37,21 @@ Result<> prepare_host(const Config &config, Files &files, const Facts &now, cons
 void clean_inside_routes(const DataplaneConfig &config, const Facts &facts,
 			 std::array<std::uint32_t, NW_PORT_LIMIT> &cleaned)
 {
-	for (std::size_t i = 0; i < facts.size(); i++) {
+	for (std::uint32_t i = 0; i < facts.size(); i++) {
 		const DataPortState &port = facts[i];
 		if (config.ports[i].side != NW_SIDE_INSIDE || port.index == 0)
 			continue;
 		const bool is_new = std::exchange(cleaned[i], port.index) != port.index;
 		if (!is_new && !has_advertised_default_route(port))
 			continue;
-		if (const auto removed = remove_advertised_routes(port); !removed && is_new)
+		if (const auto removed = helper::call(helper::RemoveAdvertisedRoutes{i}); !removed && is_new)
 			log::warning(removed.error().what);
 	}
+}
+
+void repair_host_settings()
+{
+	(void)helper::call(helper::RepairSettings{});
 }
 
 } // namespace
@@ -65,7 +67,7 @@ PortReconciler::Dependencies PortSupervisor::reconciler_dependencies()
 	const auto prepare =
 		[this, cleaned = std::array<std::uint32_t, NW_PORT_LIMIT>{}](const Facts &ports) mutable {
 			clean_inside_routes(config_, ports, cleaned);
-			return prepare_host(context_.config, context_.files, ports, controller_.facts());
+			return prepare_host(context_.config, ports, controller_.facts());
 		};
 	const auto renew_poller = [this] {
 		if (config_.run_poller)
@@ -98,8 +100,7 @@ Result<> PortSupervisor::start_watches()
 	const auto reconcile = [this] { this->reconcile(); };
 	NW_TRY(link_watch_.start(loop, HostWatch::links_and_addresses | RTMGRP_TC, {}, reconcile));
 	NW_TRY(route_watch_.start(loop, HostWatch::routes | HostWatch::rules, route_pause, reconcile));
-	return settings_watch_.start(loop, HostWatch::settings, settings_pause,
-				     [this] { repair_host_settings(); });
+	return settings_watch_.start(loop, HostWatch::settings, settings_pause, repair_host_settings);
 }
 
 void PortSupervisor::reconcile()
@@ -115,12 +116,6 @@ void PortSupervisor::choose_gateways()
 			    context_.clock.now());
 }
 
-void PortSupervisor::repair_host_settings()
-{
-	HostBefore before(context_.files, context_.config.paths.state, true);
-	repair_settings(before, config_);
-}
-
 void PortSupervisor::start_timers()
 {
 	EventLoop &loop = context_.loop;
@@ -130,7 +125,7 @@ void PortSupervisor::start_timers()
 	});
 	reconcile();
 	loop.every(flow_table_period, [this] { context_.enforcer.tend_flow_table(); });
-	loop.every(settings_period, [this] { repair_host_settings(); });
+	loop.every(settings_period, repair_host_settings);
 	loop.every(gateway_period,
 		   [this] { status_.monitor().gateways().probe(probed_routes(), context_.clock.now()); });
 	if (!config_.run_poller)

@@ -25,7 +25,6 @@ private:
 	void start_timers();
 	void reconcile();
 	void choose_gateways();
-	void repair_host_settings();
 	void check_poller(); // on watchdog_
 
 	Context &context_;

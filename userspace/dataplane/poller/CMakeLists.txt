@@ -8,7 +8,7 @@ pkg_check_modules(DPDK REQUIRED libdpdk)
 set_source_files_properties(data_ports.cpp data_port_io.cpp PROPERTIES
 	COMPILE_OPTIONS "${DPDK_CFLAGS};-Wno-deprecated" SKIP_PRECOMPILE_HEADERS ON)
 nw_module(poller
-	LINK nw_base nw_events nw_flows nw_sharing nw_maps nw_tap nw_proto PkgConfig::LIBBPF nw_routing CLI11::CLI11
+	LINK nw_accounts nw_base nw_events nw_flows nw_sharing nw_maps nw_tap nw_proto PkgConfig::LIBBPF nw_routing CLI11::CLI11
 	TEST_LINK nw_flows)
 
 # DPDK statically, and only the parts that we use: the shared build loads every driver it finds at start.

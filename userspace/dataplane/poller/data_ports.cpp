@@ -18,6 +18,7 @@
 
 #include "abi/config.h"
 #include "abi/frame_ring.h"
+#include "base/accounts/accounts.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "dataplane/poller/held_frames.h"
@@ -212,6 +213,7 @@ Result<> start_library(const Plan &plan, int core, const std::string &run)
 	for (std::string &argument : arguments)
 		pointers.push_back(argument.data());
 	const ShortSleeps short_sleeps;
+	const ActingAs owner(owner_of_directory(run));
 	if (rte_eal_init(static_cast<int>(pointers.size()), pointers.data()) < 0)
 		return fail(ErrorKind::unavailable, text("cannot start DPDK: ", rte_strerror(rte_errno),
 							 ": --log-level debug shows its own words"));

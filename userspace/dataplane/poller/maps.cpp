@@ -2,6 +2,7 @@
 #include "dataplane/poller/maps.h"
 
 #include "abi/version.h"
+#include "base/accounts/accounts.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "dataplane/flow_lines.h"
@@ -9,6 +10,7 @@
 #include "policy/sets/tables/set_file.h"
 
 #include <bpf/libbpf.h>
+#include <fcntl.h>
 
 #include <cerrno>
 #include <cstdarg>
@@ -74,6 +76,7 @@ struct FreeRing {
 
 struct Maps::State {
 	PinnedMaps maps;
+	Fd directory; // Only root may search the directories above it.
 	std::optional<FlowLines> lines;
 	std::optional<sets::SetFile> set_file;
 	DataplaneMemory memory;
@@ -103,14 +106,17 @@ Result<Maps> Maps::open(const std::string &directory, const std::string &run_dir
 	if (auto sound = check_version(*config, first_count); !sound)
 		return std::unexpected(sound.error());
 	FlowLines &lines = state->lines.emplace(first_count);
-	const auto map_more = [directory, &lines](std::uint32_t count) {
-		const auto mapped = map_lines(directory, lines, count);
+	state->directory = Fd(::open(directory.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+	const auto map_more = [pins = text("/proc/self/fd/", state->directory.get()),
+			       &lines](std::uint32_t count) {
+		const auto mapped = map_lines(pins, lines, count);
 		if (!mapped)
 			log::error("flow table: " + mapped.error().what);
 		return mapped.has_value();
 	};
 	if (auto mapped = map_lines(directory, lines, config->flow_line_mask + std::uint64_t{1}); !mapped)
 		return std::unexpected(mapped.error());
+	const ActingAs owner(owner_of_directory(run_directory));
 	state->memory = {config,
 			 maps.policy_active.as<nw_policy_active>(),
 			 maps.policy_nodes.elements<nw_policy_node>(),

@@ -18,6 +18,7 @@ std::optional<Options> parse_options(int argc, char **argv, int &exit_code)
 	app.add_option("--run", options.run, "directory for the lock file and socket")->capture_default_str();
 	app.add_option("--core", options.core, "run one worker, pinned to this core")
 		->check(CLI::Range(0, 1023));
+	app.add_option("--interface", options.interfaces, "interface that may be a data port; repeatable");
 	app.add_option("--log-level", level, "debug, info, warning or error")->capture_default_str();
 	app.add_flag("--standby", options.is_standby,
 		     "initialise while another poller runs, then pause until SIGCONT");

@@ -5,6 +5,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace neuwerk::dataplane {
 
@@ -12,6 +13,7 @@ struct Options {
 	std::string bpffs = "/sys/fs/bpf/neuwerk"; // directory of the pinned maps
 	std::string run = "/run/neuwerk";          // lock, socket, DPDK's own files
 	int core = -1;                             // the packet thread's; -1: wherever the kernel puts it
+	std::vector<std::string> interfaces;       // that may be data ports; empty: all
 	log::Level log_level = log::Level::info;
 	bool is_standby = false; // it gets ready while another poller serves, and stops until SIGCONT
 };

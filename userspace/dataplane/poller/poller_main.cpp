@@ -1,5 +1,6 @@
 // neuwerk-dataplane: takes its privileges, its lock, its maps and its ports, gives the privileges up, and
 // polls.
+#include "base/accounts/accounts.h"
 #include "base/error_codes.h"
 #include "base/fd.h"
 #include "base/log.h"
@@ -76,6 +77,7 @@ int exit_code_of(const Error &error)
 Result<Fd> take_lock(const std::string &run)
 {
 	const std::string path = run + "/dataplane.lock";
+	const ActingAs owner(owner_of_directory(run));
 	Fd lock(open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
 	if (!lock)
 		return fail(ErrorKind::invalid_argument,
@@ -92,11 +94,17 @@ struct Interfaces {
 	std::vector<std::uint32_t> indices;
 };
 
-Result<Interfaces> find_interfaces(const nw_config &config)
+// neuwerkd can write the config map, so only the command line can permit an interface.
+Result<Interfaces> find_interfaces(const nw_config &config, std::span<const std::string> permitted)
 {
 	Interfaces found;
-	for (std::uint8_t port = 0; port < config.port_count; port++) {
-		const std::uint32_t ifindex = config.port[port].ifindex;
+	for (std::uint8_t port = 0; port < std::min<std::uint8_t>(config.port_count, NW_PORT_LIMIT); port++) {
+		std::uint32_t ifindex = config.port[port].ifindex;
+		const auto has_index = [&](const std::string &each) {
+			return if_nametoindex(each.c_str()) == ifindex;
+		};
+		if (!permitted.empty() && std::ranges::none_of(permitted, has_index))
+			ifindex = 0;
 		char name[IF_NAMESIZE] = {};
 		found.names.emplace_back(if_indextoname(ifindex, name) ? name : "");
 		found.indices.push_back(ifindex);
@@ -179,10 +187,13 @@ Result<Service> start_service(const std::string &socket, const ServiceSources &s
 	return service;
 }
 
-// Everything from here on runs without a privilege. It returns only after an error.
+// It runs as the owner of the runtime directory, which is the user of neuwerkd. It returns only after an
+// error.
 Result<> poll_until_stopped(const Options &options, Maps &maps, Queues &queues, Netlink &netlink,
 			    const Interfaces &interfaces, Fd &lock)
 {
+	const Account owner = owner_of_directory(options.run);
+	NW_TRY(become(owner, {CAP_SYS_NICE}));
 	const nw_config &config = *maps.memory().config;
 	// A standby has opened the maps while another poller let the table grow.
 	if (!maps.memory().map_lines(config.flow_line_mask + 1))
@@ -199,7 +210,7 @@ Result<> poll_until_stopped(const Options &options, Maps &maps, Queues &queues, 
 		return watched;
 	PacketTap tap(options.run, maps.memory(), tracker);
 	const int niceness = raise_priority();
-	if (auto dropped = drop_privileges(); !dropped)
+	if (auto dropped = drop_privileges(owner.needs_search); !dropped)
 		return dropped;
 
 	if (auto started = without_priority(niceness, [&] { return subscribers.start(); }).get(); !started)
@@ -248,9 +259,10 @@ Result<> run(const Options &options)
 	Result<Fd> lock = options.is_standby ? Result<Fd>() : take_lock(options.run);
 	std::function<Result<>()> await_turn;
 	if (options.is_standby) {
-		prctl(PR_SET_PDEATHSIG, SIGKILL); // nobody else would continue it
-		await_turn = [&] {
-			(void)std::raise(SIGSTOP);
+		await_turn = [&, parent = getppid()] {
+			// Only the parent continues it. A change of the file system user clears this setting.
+			prctl(PR_SET_PDEATHSIG, SIGKILL);
+			(void)std::raise(getppid() == parent ? SIGSTOP : SIGKILL);
 			prctl(PR_SET_PDEATHSIG, 0);
 			lock = take_lock(options.run);
 			return lock.transform([](const Fd &) {});
@@ -263,7 +275,7 @@ Result<> run(const Options &options)
 	static auto maps = Maps::open(options.bpffs, options.run);
 	if (!maps)
 		return std::unexpected(maps.error());
-	const auto interfaces = find_interfaces(*maps->memory().config);
+	const auto interfaces = find_interfaces(*maps->memory().config, options.interfaces);
 	if (!interfaces)
 		return std::unexpected(interfaces.error());
 	auto helper = start_neighbour_helper(interfaces->indices); // before any thread exists

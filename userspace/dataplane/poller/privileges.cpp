@@ -8,6 +8,8 @@
 #include <sys/syscall.h>
 
 #include <array>
+#include <cstdint>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <memory>
@@ -70,16 +72,20 @@ void raise_memory_lock_limit()
 	setrlimit(RLIMIT_MEMLOCK, &unlimited);
 }
 
-Result<> drop_privileges()
+Result<> drop_privileges(bool keeps_search)
 {
 	const Capabilities none(cap_init());
+	const cap_value_t search = CAP_DAC_READ_SEARCH;
+	const std::uint64_t kept = keeps_search ? 1U << search : 0;
+	for (const cap_flag_t set : {CAP_PERMITTED, CAP_EFFECTIVE})
+		cap_set_flag(none.get(), set, 1, &search, keeps_search ? CAP_SET : CAP_CLEAR);
 	// Both calls reach all threads: cap_set_proc through libpsx, prctl by our own hand.
 	if (!none || cap_set_proc(none.get()) != 0 ||
 	    psx_syscall6(SYS_prctl, PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0, 0) != 0)
 		return fail(ErrorKind::internal, "cannot drop capabilities: the kernel refuses");
 	int privileged_count = 0;
 	for (const auto &thread : std::filesystem::directory_iterator("/proc/self/task"))
-		if (effective_set_of(thread.path()).find_first_not_of('0') != std::string::npos &&
+		if ((std::strtoull(effective_set_of(thread.path()).c_str(), nullptr, 16) & ~kept) != 0 &&
 		    ++privileged_count > sanitizer_thread_count)
 			return fail(ErrorKind::internal, "cannot drop capabilities: thread " +
 								 thread.path().filename().string() +

@@ -13,7 +13,8 @@ namespace neuwerk::dataplane {
 void raise_memory_lock_limit();
 
 // Drops every capability in every thread, for good (no_new_privs). Fails when a thread kept one.
-[[nodiscard]] Result<> drop_privileges();
+// `keeps_search` exempts CAP_DAC_READ_SEARCH.
+[[nodiscard]] Result<> drop_privileges(bool keeps_search = false);
 
 // For the neighbour helper: CAP_NET_ADMIN and nothing else, for good.
 [[nodiscard]] bool keep_only_network_administration();

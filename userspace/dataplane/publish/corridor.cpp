@@ -3,8 +3,6 @@
 
 #include "abi/gateway.h"
 #include "abi/slow_path.h"
-#include "abi/version.h"
-#include "base/log.h"
 #include "path/line.h"
 #include "path/parse.h"
 #include "dataplane/external_addresses.h"
@@ -12,48 +10,38 @@
 #include "dataplane/publish/attach.h"
 #include "dataplane/publish/blocks.h"
 #include "dataplane/maps/bpf_error.h"
-#include "dataplane/maps/clear_flow_tags.h"
 #include "dataplane/publish/client_address.h"
 #include "dataplane/publish/denials.h"
 #include "dataplane/publish/flow_segments.h"
 #include "dataplane/publish/frame.h"
 #include "dataplane/publish/grace_period.h"
-#include "dataplane/publish/host_requests.h"
 #include "dataplane/publish/kernel_tap.h"
+#include "dataplane/publish/loader.h"
 #include "dataplane/publish/policy_bank.h"
-#include "dataplane/publish/port_set.h"
-#include "dataplane/publish/program.h"
 #include "dataplane/publish/set_map.h"
 #include "policy/policy.h"
 #include "policy/model/abi_address.h"
 
 #include <bpf/bpf.h>
 #include <bpf/libbpf.h>
-#include <sys/random.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <atomic>
-#include <bit>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
-#include <mutex>
 
 namespace neuwerk::dataplane {
 
 struct Corridor::State {
 	CorridorSpec spec;
-	PinnedMaps maps;
-	std::optional<FlowSegments> segments;
-	std::optional<PortSet> ports;
-	KernelTap tap{ports, maps};
-	std::vector<Fd> host_request_links;
-	// The first explain loads it, so that a start does not wait for one more run of the verifier.
-	std::array<Fd, NW_PORT_LIMIT> dry_programs; // by ingress port
-	std::mutex dry_program_loading;
-	PortsState ports_state;
-	BlockWriter blocks;
+	std::unique_ptr<Loader> loader; // null: it is in the helper
+	PinnedMaps maps = {};
+	std::optional<FlowSegments> segments = {};
+	KernelTap tap{loader.get()};
+	PortsState ports_state = {};
+	BlockWriter blocks = {};
 	SetMap address_sets{maps};
 	std::uint32_t question_port = 0; // where questions arrive
 	std::uint32_t prepared = 0;      // the generation that flip() may make active; 0: none
@@ -62,40 +50,6 @@ struct Corridor::State {
 namespace {
 
 constexpr std::uint64_t ns_per_s = 1'000'000'000;
-
-Result<> check_spec(const CorridorSpec &spec)
-{
-	if (spec.ports.empty() || spec.ports.size() > NW_PORT_LIMIT)
-		return fail(ErrorKind::invalid_argument,
-			    "an appliance has 1 to " + std::to_string(NW_PORT_LIMIT) + " ports, not " +
-				    std::to_string(spec.ports.size()));
-	if (!std::has_single_bit(spec.sizes.flow_lines))
-		return fail(ErrorKind::invalid_argument,
-			    "flow_lines: " + std::to_string(spec.sizes.flow_lines) +
-				    " is not a power of two");
-	return {};
-}
-
-// A fresh config map gets its identity once.
-Result<> claim(nw_config *config)
-{
-	if (config->abi_version == NW_ABI_VERSION)
-		return {};
-	if (getrandom(&config->hash_seed, sizeof(config->hash_seed), 0) != sizeof(config->hash_seed))
-		return fail(ErrorKind::internal, "no randomness for the hash seed: " + bpf_error(errno));
-	config->abi_version = NW_ABI_VERSION;
-	return {};
-}
-
-// Whether an earlier start has left something that packets depend on.
-bool is_installed(const std::string &bpffs)
-{
-	std::error_code code;
-	return std::ranges::any_of(std::filesystem::directory_iterator(bpffs, code), [](const auto &entry) {
-		const std::string name = entry.path().filename().string();
-		return name == "config" || name.starts_with("link_");
-	});
-}
 
 std::uint32_t question_port(const CorridorSpec &spec)
 {
@@ -123,64 +77,29 @@ VerdictCounts sum_of_cpus(int fd)
 
 } // namespace
 
+// In neuwerkd, the helper has opened its loader before.
 Result<Corridor> Corridor::open(const CorridorSpec &spec)
 {
 	libbpf_set_print(nullptr); // we say it in our words
-	const bool is_first = !is_installed(spec.bpffs);
-	auto corridor = open_all(spec);
-	if (!corridor && is_first) // half a corridor is of no use to anybody
-		(void)uninstall(spec.bpffs);
-	return corridor;
-}
-
-Result<Corridor> Corridor::open_all(const CorridorSpec &spec)
-{
-	if (auto sound = check_spec(spec); !sound)
-		return std::unexpected(sound.error());
-	auto state = std::make_unique<State>();
-	state->spec = spec;
-	if (auto servable = state->ports.emplace(state->spec).check();
-	    !servable) // before anything is created
-		return std::unexpected(servable.error());
-	if (auto dropped = drop_other_version(spec.bpffs); !dropped)
-		return std::unexpected(dropped.error());
-	auto maps = open_pinned_maps(spec.bpffs, spec.sizes);
-	if (!maps)
-		return std::unexpected(maps.error());
-	state->maps = std::move(*maps);
-	auto *config = state->maps.config.as<nw_config>();
-	if (auto claimed = claim(config); !claimed)
-		return std::unexpected(claimed.error());
-	clear_flow_tags(state->maps.flow_tags.elements<__u64>());
-	if (auto opened = state->segments.emplace(spec.bpffs, state->maps, spec.sizes).open(); !opened)
-		return std::unexpected(opened.error());
-	if (auto opened = state->address_sets.open(); !opened)
-		return std::unexpected(opened.error());
-	state->maps.slow_path.as<nw_slow_path>()->flow_lines_max = static_cast<__u32>(std::min<std::uint64_t>(
-		spec.sizes.flow_lines_max, std::uint64_t{spec.sizes.flow_lines} * NW_FLOW_SEGMENTS));
-	config->policy_node_limit = spec.sizes.policy_nodes;
-	config->policy_decision_limit = spec.sizes.policy_decisions;
-	state->maps.ipv6_config.as<nw_ipv6_config>()->is_enabled = spec.forwards_ipv6;
-	if (auto opened = state->ports->open(state->maps); !opened)
-		return std::unexpected(opened.error());
-	if (auto links = record_host_requests(state->maps))
-		state->host_request_links = std::move(*links);
-	else
-		log::info("unconnected UDP sockets of this host get no replies through a data port: " +
-			  links.error().what);
-	config->port_count = static_cast<std::uint8_t>(spec.ports.size());
+	auto state =
+		std::make_unique<State>(spec, helper::is_connected() ? nullptr : NW_TRY(Loader::open(spec)));
+	const std::string pins = helper::pins_of(spec.bpffs);
+	state->maps = NW_TRY(PinnedMaps::open(pins, MapUser::neuwerkd));
+	NW_TRY(state->segments.emplace(pins, state->maps, spec.sizes, state->loader.get()).open());
+	NW_TRY(state->address_sets.open());
 	state->question_port = question_port(spec);
 	return Corridor(std::move(state));
 }
 
 PortsState Corridor::reconcile_ports()
 {
-	return state_->ports_state = state_->ports->reconcile(state_->maps);
+	const auto state = ask_loader(state_->loader.get(), helper::ReconcilePorts{});
+	return state_->ports_state = state ? *state : PortsState{.fault = state.error().what};
 }
 
 Result<bool> Corridor::attach_loaded_programs()
 {
-	return state_->ports->attach_loaded_programs(state_->maps);
+	return ask_loader(state_->loader.get(), helper::AttachLoadedPrograms{});
 }
 
 PortsState Corridor::ports_state() const
@@ -316,15 +235,9 @@ Result<Explanation> Corridor::explain_frame(std::span<const std::byte> frame,
 					    std::optional<std::uint32_t> port)
 {
 	const std::uint32_t ingress = port.value_or(state_->question_port) % NW_PORT_LIMIT;
-	Fd &program = state_->dry_programs[ingress];
-	if (const std::lock_guard lock(state_->dry_program_loading); !program) {
-		auto loaded = load_dry_program(state_->maps, ingress);
-		if (!loaded)
-			return std::unexpected(loaded.error());
-		program = std::move(*loaded);
-	}
+	const std::string bytes(reinterpret_cast<const char *>(frame.data()), frame.size());
 	for (;;) { // again when a publish reused the half that decided, before its decision was read
-		auto report = ask(program, frame);
+		auto report = ask_loader(state_->loader.get(), helper::DryRun{bytes, ingress});
 		if (!report)
 			return std::unexpected(report.error());
 		Explanation explanation{};

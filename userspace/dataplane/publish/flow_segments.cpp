@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "dataplane/maps/bpf_error.h"
 #include "dataplane/maps/bpf_info.h"
+#include "dataplane/publish/loader.h"
 #include "path/line.h"
 
 #include <bpf/bpf.h>
@@ -33,9 +34,9 @@ std::uint64_t available_bytes()
 
 } // namespace
 
-FlowSegments::FlowSegments(std::string directory, const PinnedMaps &maps, const Sizes &sizes)
+FlowSegments::FlowSegments(std::string directory, const PinnedMaps &maps, const Sizes &sizes, Loader *loader)
     : directory_(std::move(directory)), maps_(maps), config_(*maps.config.as<nw_config>()), sizes_(sizes),
-      lines_(sizes.flow_lines)
+      loader_(loader), lines_(sizes.flow_lines)
 {
 }
 
@@ -79,9 +80,9 @@ Result<> FlowSegments::double_table()
 		return fail(ErrorKind::resource_exhausted, text("that takes ", bytes >> 20, " MiB, and only ",
 								available >> 20, " are available"));
 	while (lines_.lines().size() < count) {
-		const auto segment = NW_TRY(create_flow_segment(
-			directory_ + "/" + segment_name(lines_.next_segment()), sizes_.flow_lines));
-		NW_TRY(add(segment.get()));
+		NW_TRY(ask_loader(loader_, helper::CreateFlowSegment{lines_.next_segment()}));
+		const Map segment = NW_TRY(Map::open(directory_ + "/" + segment_name(lines_.next_segment())));
+		NW_TRY(add(segment.fd()));
 	}
 	log::info(text("the flow table grows to ", count, " lines"));
 	nw_publish(&config_.flow_bits_made, static_cast<__u8>(config_.flow_bits_made + 1));

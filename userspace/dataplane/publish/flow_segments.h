@@ -8,12 +8,14 @@
 
 namespace neuwerk::dataplane {
 
+class Loader;
+
 class FlowSegments {
 public:
 	static constexpr int calls_between_tries = 100; // after a failure
 
-	// `maps` must outlive this object.
-	FlowSegments(std::string directory, const PinnedMaps &maps, const Sizes &sizes);
+	// `maps` and `loader` must outlive this object. See ask_loader().
+	FlowSegments(std::string directory, const PinnedMaps &maps, const Sizes &sizes, Loader *loader);
 	[[nodiscard]] Result<> open(); // opens the existing segments; call it before attaching
 
 	// Does not block. A background thread clears the memory, which takes a second for each GiB.
@@ -29,6 +31,7 @@ private:
 	const PinnedMaps &maps_;
 	nw_config &config_;
 	Sizes sizes_;
+	Loader *loader_;
 	FlowLines lines_;
 	int calls_left_ = 0;
 	bool has_failed_ = false;

@@ -2,6 +2,7 @@
 #include "dataplane/publish/grace_period.h"
 
 #include "base/fd.h"
+#include "base/helper/helper.h"
 #include "dataplane/maps/bpf_error.h"
 
 #include <bpf/bpf.h>
@@ -20,7 +21,7 @@ namespace {
 // scheduler ticks, which takes 0.1 ms instead of 8 ms. A failure to write the setting is ignored.
 class ExpeditedGracePeriods {
 public:
-	ExpeditedGracePeriods() : file_(open("/sys/kernel/rcu_expedited", O_RDWR | O_CLOEXEC))
+	ExpeditedGracePeriods()
 	{
 		char was = 0;
 		is_ours_ = file_ && pread(file_.get(), &was, 1, 0) == 1 && was == '0' &&
@@ -35,19 +36,23 @@ public:
 	ExpeditedGracePeriods &operator=(const ExpeditedGracePeriods &) = delete;
 
 private:
-	Fd file_;
+	static const Fd &shared_file()
+	{
+		static const Fd file = open_rcu_switch();
+		return file;
+	}
+
+	const Fd &file_ = shared_file();
 	bool is_ours_ = false;
 };
 
 // An update of a map-in-map returns only when no program can still hold the old inner map.
-Result<> exchange_a_map()
+// The first segment of the flow table replaces itself.
+Result<> exchange_a_map(const PinnedMaps &maps)
 {
-	const Fd inner(bpf_map_create(BPF_MAP_TYPE_ARRAY, "nw_grace_inner", 4, 4, 1, nullptr));
-	LIBBPF_OPTS(bpf_map_create_opts, options, .inner_map_fd = static_cast<__u32>(inner.get()));
-	const Fd outer(bpf_map_create(BPF_MAP_TYPE_ARRAY_OF_MAPS, "nw_grace", 4, 4, 1, &options));
 	const std::uint32_t index = 0;
-	const int value = inner.get();
-	if (!inner || !outer || bpf_map_update_elem(outer.get(), &index, &value, BPF_ANY) != 0)
+	const int segment = maps.flow_table.fd();
+	if (bpf_map_update_elem(maps.flow_segments.fd(), &index, &segment, BPF_ANY) != 0)
 		return fail(bpf_error_kind(errno),
 			    "cannot wait for packets that still read the old policy: " + bpf_error(errno));
 	return {};
@@ -55,12 +60,18 @@ Result<> exchange_a_map()
 
 } // namespace
 
-Result<> wait_for_readers()
+Fd open_rcu_switch()
+{
+	return helper::is_connected() ? helper::call(helper::OpenRcuSwitch{}).value_or(Fd())
+				      : Fd(open("/sys/kernel/rcu_expedited", O_RDWR | O_CLOEXEC));
+}
+
+Result<> wait_for_readers(const PinnedMaps &maps)
 {
 	const ExpeditedGracePeriods expedited;
 	if (syscall(__NR_membarrier, MEMBARRIER_CMD_GLOBAL, 0, 0) == 0)
 		return {};
-	return exchange_a_map(); // with `nohz_full=` the kernel refuses membarrier
+	return exchange_a_map(maps); // with `nohz_full=` the kernel refuses membarrier
 }
 
 } // namespace neuwerk::dataplane

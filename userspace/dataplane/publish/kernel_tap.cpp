@@ -1,12 +1,10 @@
-// Creates the maps of a capture, and reads its ring buffer with libbpf.
+// Starts a capture, and reads its ring buffer with libbpf.
 #include "dataplane/publish/kernel_tap.h"
 
 #include "dataplane/maps/bpf_error.h"
+#include "dataplane/publish/loader.h"
 
-#include <bpf/bpf.h>
 #include <bpf/libbpf.h>
-
-#include <cerrno>
 
 namespace neuwerk::dataplane {
 
@@ -14,30 +12,25 @@ namespace {
 
 class KernelRing final : public CaptureRing {
 public:
-	explicit KernelRing(PortSet &ports) : ports_(ports) {}
+	explicit KernelRing(Loader *loader) : loader_(loader) {}
 	KernelRing(const KernelRing &) = delete;
 	KernelRing &operator=(const KernelRing &) = delete;
 	~KernelRing() override
 	{
-		ports_.stop_capture();
+		(void)ask_loader(loader_, helper::StopCapture{});
 		ring_buffer__free(reader_);
 	}
 
-	Result<> open(const PinnedMaps &maps)
+	Result<> open()
 	{
-		LIBBPF_OPTS(bpf_map_create_opts, options, .map_flags = BPF_F_MMAPABLE);
-		Fd control(bpf_map_create(BPF_MAP_TYPE_ARRAY, "capture_control", sizeof(__u32),
-					  sizeof(nw_capture_control), 1, &options));
-		ring_ = Fd(bpf_map_create(BPF_MAP_TYPE_RINGBUF, "capture_ring", 0, 0, KernelTap::ring_bytes,
-					  nullptr));
-		if (control && ring_)
-			reader_ = ring_buffer__new(ring_.get(), on_record, this, nullptr);
+		helper::CaptureBuffers buffers = NW_TRY(ask_loader(loader_, helper::StartCapture{}));
+		ring_ = std::move(buffers.ring);
+		reader_ = ring_buffer__new(ring_.get(), on_record, this, nullptr);
 		if (!reader_)
-			return fail(bpf_error_kind(errno),
-				    "cannot create the capture buffer: " + bpf_error(errno));
-		control_ =
-			NW_TRY(Map::adopt(std::move(control), "capture_control", sizeof(nw_capture_control)));
-		return ports_.start_capture(maps, {control_.fd(), ring_.get()});
+			return bpf_failure("read the capture buffer");
+		control_ = NW_TRY(Map::adopt(std::move(buffers.control), "capture_control",
+					     sizeof(nw_capture_control)));
+		return {};
 	}
 	nw_capture_control &control() override
 	{
@@ -50,7 +43,7 @@ public:
 	}
 	[[nodiscard]] bool is_complete() const override
 	{
-		return ports_.is_capturing();
+		return ask_loader(loader_, helper::IsCapturing{}).value_or(false);
 	}
 
 private:
@@ -63,7 +56,7 @@ private:
 		return (*static_cast<KernelRing *>(self)->take_)(*record, frame) ? 0 : -1;
 	}
 
-	PortSet &ports_;
+	Loader *loader_;
 	Map control_;
 	Fd ring_;
 	ring_buffer *reader_ = nullptr;
@@ -74,8 +67,8 @@ private:
 
 Result<std::unique_ptr<CaptureRing>> KernelTap::open_ring()
 {
-	auto ring = std::make_unique<KernelRing>(*ports_);
-	NW_TRY(ring->open(maps_));
+	auto ring = std::make_unique<KernelRing>(loader_);
+	NW_TRY(ring->open());
 	return ring;
 }
 

@@ -12,7 +12,7 @@ namespace neuwerk::dataplane {
 Result<> fill_policy_bank(const PinnedMaps &maps, const policy::CompiledPolicy &policy,
 			  std::uint32_t generation)
 {
-	NW_TRY(wait_for_readers());
+	NW_TRY(wait_for_readers(maps));
 	const std::uint32_t bank = generation & 1;
 	const auto bank_of = [&](auto both) {
 		return both.subspan(bank * (both.size() / 2), both.size() / 2);

@@ -6,6 +6,10 @@
 
 namespace neuwerk::dataplane {
 
+// Returns no descriptor if there is no array yet. Both need a privilege, or the helper.
+[[nodiscard]] Result<Fd> open_set_array(const PinnedMaps &maps);
+[[nodiscard]] Result<Fd> create_set_array(std::uint32_t node_count);
+
 class SetMap final : public SetMemory {
 public:
 	explicit SetMap(const PinnedMaps &maps) : maps_(maps) {}

@@ -2,6 +2,7 @@
 #include "features/balancer/balancer.h"
 
 #include "api/http/server.h"
+#include "base/helper/helper.h"
 #include "controller/component/metrics_page.h"
 #include "controller/host/host.h"
 #include "features/balancer/balancer_config.h"
@@ -81,13 +82,8 @@ void Balancer::repair()
 
 void Balancer::keep_addresses()
 {
-	const Config &config = context_.config;
-	HostBefore before(context_.files, config.paths.state, true);
-	const std::vector<Address> &wanted = config.of<BalancerAddresses>().all;
-	const Result<> kept = facts_of(config.dataplane).and_then([&](const Facts &ports) {
-		return set_loopback_addresses(wanted, ports, before);
-	});
-	if (!wanted.empty())
+	const Result<> kept = helper::call(helper::KeepBalancerAddresses{});
+	if (!context_.config.of<BalancerAddresses>().all.empty())
 		context_.startup.pending.report("balancer", kept);
 	else if (!kept) // The next start tries again.
 		log::warning(kept.error().what);

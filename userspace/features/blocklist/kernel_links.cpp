@@ -1,6 +1,8 @@
 // Asks the kernel about neighbours and routes, and sends ARP probes to one neighbour.
 #include "features/blocklist/neighbours.h"
 
+#include "base/helper/helper.h"
+
 #include <net/if.h>
 #include <netinet/if_ether.h>
 #include <netinet/in.h>
@@ -106,13 +108,24 @@ void solicit(const Address &address)
 		    [&](const netlink::Message &route) { hop = netlink::next_hop_of(route); });
 	if (!hop || hop->ifindex == 0 || !hop->gateway.is_unspecified())
 		return;
-	const netlink::NeighbourEntry entry{*socket, hop->ifindex, address};
+	solicit_neighbour(hop->ifindex, address);
+}
+
+} // namespace
+
+void solicit_neighbour(std::uint32_t ifindex, const Address &address)
+{
+	if (helper::is_connected())
+		return (void)helper::call(
+			helper::AskNeighbour{helper::NeighbourAction::solicit, ifindex, address});
+	auto socket = netlink::Socket::open();
+	if (!socket)
+		return;
+	const netlink::NeighbourEntry entry{*socket, ifindex, address};
 	if (const auto known = entry.read(); known && known->state == NUD_FAILED && !known->is_managed)
 		entry.remove();
 	(void)entry.create_and_solicit();
 }
-
-} // namespace
 
 LinkAccess kernel_links()
 {

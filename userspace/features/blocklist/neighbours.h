@@ -30,6 +30,8 @@ struct LinkAccess {
 	std::function<void(const Address &)> solicit;
 };
 [[nodiscard]] LinkAccess kernel_links();
+void solicit_neighbour(std::uint32_t ifindex,
+		       const Address &address); // It needs CAP_NET_ADMIN, or the helper.
 
 struct LinkHost {
 	std::string interface;

@@ -2,6 +2,7 @@
 #include "features/dns/redirect.h"
 
 #include "base/address.h"
+#include "base/helper/helper.h"
 #include "base/text.h"
 #include "controller/supervision/run_command.h"
 
@@ -34,26 +35,49 @@ std::string install(const std::string &rules)
 		       : text("nft failed: ", done.error, done.output.substr(0, done.output.find('\n')));
 }
 
-} // namespace
-
-DnsRedirect::DnsRedirect(const Config &config) : config_(config) {}
-
-void DnsRedirect::set_listeners(const std::vector<Endpoint> &listeners)
+std::string rules_of(const Config &config, const std::vector<Endpoint> &listeners)
 {
 	std::string rules;
 	for (const bool is_ipv4 : {true, false}) {
 		const auto listener = std::ranges::find_if(listeners, [&](const Endpoint &each) {
 			return each.address.is_ipv4() == is_ipv4 && !each.address.is_loopback();
 		});
-		for (const dataplane::PortSpec &port : config_.dataplane.ports)
+		for (const dataplane::PortSpec &port : config.dataplane.ports)
 			if (listener != listeners.end() && port.side != NW_SIDE_OUTSIDE)
 				rules += text("; add rule ", table, " queries iif ",
 					      if_nametoindex(port.interface.c_str()),
 					      " meta l4proto { tcp, udp } th dport 53 dnat ",
 					      is_ipv4 ? "ip" : "ip6", " to ", format_endpoint(*listener));
 	}
+	return rules;
+}
+
+} // namespace
+
+Result<> RedirectTable::keep(const Config &config, const std::vector<Endpoint> &listeners)
+{
+	const std::string wanted = rules_of(config, listeners);
+	const std::scoped_lock lock(mutex_);
+	if (wanted == installed_ && nft("list table ", table).output.contains(" dnat "))
+		return {};
+	const std::string fault = install(wanted);
+	installed_ = fault.empty() ? wanted : "";
+	return fault.empty() ? Result<>() : fail(ErrorKind::unavailable, fault);
+}
+
+void RedirectTable::remove()
+{
+	(void)nft("delete table ", table);
+}
+
+DnsRedirect::DnsRedirect(const Config &config) : config_(config) {}
+
+void DnsRedirect::set_listeners(const std::vector<Endpoint> &listeners)
+{
+	std::string rules = rules_of(config_, listeners);
 	const std::lock_guard lock(mutex_);
 	rules_ = std::move(rules);
+	listeners_ = listeners;
 	changed_.notify_all();
 	if (!thread_.joinable())
 		thread_ = std::jthread([this](const std::stop_token &stop) { run(stop); });
@@ -67,19 +91,16 @@ std::string DnsRedirect::fault() const
 
 void DnsRedirect::run(const std::stop_token &stop)
 {
-	std::string installed;
 	for (std::unique_lock lock(mutex_); !stop.stop_requested();) {
 		const std::string wanted = rules_;
+		helper::KeepDnsRedirect request{listeners_};
 		lock.unlock();
-		const bool is_present =
-			wanted == installed && nft("list table ", table).output.contains(" dnat ");
-		std::string fault = is_present ? "" : install(wanted);
-		installed = fault.empty() ? wanted : "";
+		const Result<> kept = helper::call(std::move(request));
 		lock.lock();
-		fault_ = std::move(fault);
+		fault_ = kept ? "" : kept.error().what;
 		changed_.wait_for(lock, stop, check_period, [&] { return rules_ != wanted; });
 	}
-	(void)nft("delete table ", table);
+	(void)helper::call(helper::RemoveDnsRedirect{});
 }
 
 } // namespace neuwerk::daemon

@@ -12,7 +12,18 @@
 
 namespace neuwerk::daemon {
 
-// Runs `nft` on its own thread, and removes the table when it is destroyed.
+// Runs `nft`, in the helper.
+class RedirectTable {
+public:
+	[[nodiscard]] Result<> keep(const Config &config, const std::vector<Endpoint> &listeners);
+	static void remove();
+
+private:
+	std::mutex mutex_;
+	std::string installed_;
+};
+
+// Has the helper check the table periodically, and remove it when this object is destroyed.
 class DnsRedirect {
 public:
 	explicit DnsRedirect(const Config &config);
@@ -26,6 +37,7 @@ private:
 	const Config &config_;
 	mutable std::mutex mutex_;
 	std::condition_variable_any changed_;
+	std::vector<Endpoint> listeners_;
 	std::string rules_, fault_ = "it is starting";
 	std::jthread thread_;
 };

@@ -1,6 +1,7 @@
 // Starts a new process for each generation, and passes its job in memory, which a full disk does not affect.
 #include "features/expiry/expiry.h"
 
+#include "base/helper/helper.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "controller/supervision/spawn.h"
@@ -64,7 +65,7 @@ Result<pid_t> Expiry::launch(const policy::Resolved &resolved) const
 	const PolicyCompiler &compiler = policy_.controller().compiler();
 	policy::SetBindings bindings = compiler.sets.bind_active();
 	const auto &dns = context_.config.of<DnsConfig>();
-	ExpiryJob job{.bpffs = context_.config.paths.bpffs,
+	ExpiryJob job{.bpffs = ".",
 		      .run_directory = context_.config.paths.run,
 		      .state_directory = context_.config.paths.state,
 		      .generation = generation_,
@@ -87,7 +88,9 @@ Result<pid_t> Expiry::launch(const policy::Resolved &resolved) const
 	const Fd input(memfd_create("expiry-job", MFD_CLOEXEC));
 	if (!input || write(input.get(), bytes.data(), bytes.size()) != std::ssize(bytes))
 		return std::unexpected(system_error("write", "the job of neuwerk-expiry", errno));
-	return spawn({std::string(expiry_process_name)}, {"/proc/self/exe", input.get()});
+	// The process outlives the helper, so it reaches the pins as its working directory.
+	return spawn({std::string(expiry_process_name)},
+		     {"/proc/self/exe", input.get(), helper::pins_of(context_.config.paths.bpffs)});
 }
 
 } // namespace neuwerk::daemon

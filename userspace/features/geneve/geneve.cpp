@@ -1,6 +1,7 @@
 // Sets up the tunnel, repairs it every second, and reports its state.
 #include "features/geneve/geneve.h"
 
+#include "base/helper/helper.h"
 #include "base/log.h"
 #include "base/netlink/rules.h"
 #include "base/netlink/tables.h"
@@ -117,18 +118,15 @@ const ConfigSection Geneve::config_section{geneve_keys, [](const Config &config)
 						   return check_underlay(config.of<GeneveConfig>().interface);
 					   }};
 
-Geneve::Geneve(Context &context) : context_(context)
+bool Geneve::is_on() const
 {
-	if (const auto &config = context.config.of<GeneveConfig>(); config.is_on())
-		programs_ = std::make_unique<geneve::Programs>(context.config.paths.bpffs, config.flow_count);
+	return context_.config.of<GeneveConfig>().is_on();
 }
-
-Geneve::~Geneve() = default;
 
 // The address and the routes must exist before the other components read the data ports.
 Result<> Geneve::start(Phase phase)
 {
-	if (programs_ && phase == Phase::restore) {
+	if (is_on() && phase == Phase::restore) {
 		repair();
 		context_.loop.every(tunnel_repair_period, [this] { repair(); });
 	}
@@ -139,39 +137,21 @@ void Geneve::repair()
 {
 	if (context_.startup.is_stopping)
 		return;
-	const Result<> outcome = set_up();
+	const Result<> outcome = helper::call(helper::SetUpTunnel{});
 	const std::string fault = outcome ? "" : outcome.error().what;
 	if (fault != fault_)
 		outcome ? log::info("geneve: the tunnel works again") : log::warning("geneve: " + fault);
 	fault_ = fault;
 }
 
-// The routes come last. Without the egress filter, they would cut the host off from the client networks.
-Result<> Geneve::set_up()
-{
-	const auto &config = context_.config.of<GeneveConfig>();
-	const auto settings =
-		NW_TRY(check_underlay(config.interface)
-			       .and_then([&] { return ensure_tunnel_device(config); })
-			       .and_then(std::bind_front(read_tunnel_settings, std::cref(config))));
-	const std::uint32_t tunnel = settings.tunnel_ifindex;
-	if (dataplane::tc_program_id(tunnel) == 0) // The clients would reach the host unfiltered.
-		return fail(ErrorKind::unavailable,
-			    "the packet pipeline is not attached to " NW_GENEVE_INTERFACE " yet");
-	NW_TRY(geneve::set_address(tunnel, ipv4(ntohl(settings.own[0].address_be))));
-	NW_TRY(programs_->attach(settings));
-	NW_TRY(loosen_reverse_path_filter(context_.files, context_.config));
-	return geneve::set_routes(tunnel, config.clients);
-}
-
 // Drops only warn: a client can cause them, and the balancer would then take every node out.
 void Geneve::add_checks(Checks &checks) const
 {
-	if (!programs_)
+	if (!is_on())
 		return;
 	if (!fault_.empty())
 		return checks.push_back({"geneve", false, fault_});
-	const geneve::Counters counters = geneve::read_counters(context_.config.paths.bpffs);
+	const geneve::Counters counters = geneve::read_counters(helper::pins_of(context_.config.paths.bpffs));
 	const std::string drops =
 		geneve::describe_recent_drops(counters, context_.clock.now().time_since_epoch());
 	const std::string traffic = text(counters[NW_GENEVE_received].packets, " packets received and ",
@@ -185,13 +165,31 @@ void Geneve::add_checks(Checks &checks) const
 
 void Geneve::add_metrics(MetricsPage &page) const
 {
-	if (!programs_)
+	if (!is_on())
 		return;
-	const geneve::Counters counters = geneve::read_counters(context_.config.paths.bpffs);
+	const geneve::Counters counters = geneve::read_counters(helper::pins_of(context_.config.paths.bpffs));
 	page.family("geneve_packets_total", MetricType::counter, "Packets of the GENEVE tunnel, by outcome.");
 	for (std::size_t outcome = 0; outcome < counters.size(); outcome++)
 		page.add(static_cast<double>(counters[outcome].packets),
 			 {{"outcome", geneve::outcome_names[outcome]}});
+}
+
+// The routes come last. Without the egress filter, they would cut the host off from the client networks.
+Result<> set_up_geneve(const Config &whole, Files &files, geneve::Programs &programs)
+{
+	const auto &config = whole.of<GeneveConfig>();
+	const auto settings =
+		NW_TRY(check_underlay(config.interface)
+			       .and_then([&] { return ensure_tunnel_device(config); })
+			       .and_then(std::bind_front(read_tunnel_settings, std::cref(config))));
+	const std::uint32_t tunnel = settings.tunnel_ifindex;
+	if (dataplane::tc_program_id(tunnel) == 0) // The clients would reach the host unfiltered.
+		return fail(ErrorKind::unavailable,
+			    "the packet pipeline is not attached to " NW_GENEVE_INTERFACE " yet");
+	NW_TRY(geneve::set_address(tunnel, ipv4(ntohl(settings.own[0].address_be))));
+	NW_TRY(programs.attach(settings));
+	NW_TRY(loosen_reverse_path_filter(files, whole));
+	return geneve::set_routes(tunnel, config.clients);
 }
 
 Result<> prepare_geneve(const Config &config)

@@ -3,8 +3,6 @@
 
 #include "controller/component/context.h"
 
-#include <memory>
-
 namespace neuwerk::geneve {
 class Programs;
 }
@@ -17,8 +15,7 @@ class Geneve final : public Component {
 public:
 	static const ConfigSection config_section;
 
-	explicit Geneve(Context &context);
-	~Geneve() override;
+	explicit Geneve(Context &context) : context_(context) {}
 
 	[[nodiscard]] Result<> start(Phase phase) override;
 	void add_checks(Checks &checks) const override;
@@ -26,16 +23,18 @@ public:
 
 private:
 	void repair();
-	[[nodiscard]] Result<> set_up();
+	[[nodiscard]] bool is_on() const;
 
 	Context &context_;
-	std::unique_ptr<geneve::Programs> programs_; // nullptr: no tunnel is configured
 	std::string fault_;
 };
 
 // Creates the tunnel's interface, before the packet pipeline is attached to the data ports. Without
 // `balancer.geneve`, it removes the tunnel of an earlier configuration.
 [[nodiscard]] Result<> prepare_geneve(const Config &config);
+
+// Creates or repairs the interface, its address, the filters and the routes.
+[[nodiscard]] Result<> set_up_geneve(const Config &whole, Files &files, geneve::Programs &programs);
 
 // Removes the interface with its routes, the filters and the pinned maps.
 [[nodiscard]] Result<> uninstall_geneve(const Config &config);

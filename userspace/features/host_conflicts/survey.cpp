@@ -1,6 +1,7 @@
 // Lists container bridges, and asks the host firewall about each service for clients.
 #include "features/host_conflicts/survey.h"
 
+#include "base/helper/helper.h"
 #include "base/text.h"
 #include "controller/host/lockout.h"
 #include "controller/supervision/run_command.h"
@@ -50,7 +51,7 @@ void add_firewall_warnings(const Config &config, ClientServices services, HostSu
 	}
 	if (needed.empty())
 		return;
-	const std::string ruleset = run_command({"nft", "--terse", "--stateless", "list", "ruleset"}).output;
+	const std::string ruleset = list_firewall().output;
 	for (const auto &[service, traffic] : needed)
 		for (const std::string &table : tables_that_drop(ruleset, traffic, config.dataplane.ipv6)) {
 			found.warnings.push_back(text("the host firewall (nftables table ", table,
@@ -64,6 +65,13 @@ void add_firewall_warnings(const Config &config, ClientServices services, HostSu
 }
 
 } // namespace
+
+CommandOutput list_firewall()
+{
+	return helper::is_connected() ? helper::call(helper::RunCommand{helper::Command::list_firewall})
+						.value_or(CommandOutput())
+				      : run_command({"nft", "--terse", "--stateless", "list", "ruleset"});
+}
 
 HostSurvey survey_host(const Config &config, ClientServices services)
 {

@@ -1,6 +1,8 @@
 // Finds the other software on this host that conflicts with the appliance.
 #pragma once
 
+#include "controller/supervision/run_command.h"
+
 #include <string>
 #include <vector>
 
@@ -22,5 +24,7 @@ struct HostSurvey {
 	std::string interception_warning;
 };
 [[nodiscard]] HostSurvey survey_host(const Config &config, ClientServices services);
+
+[[nodiscard]] CommandOutput list_firewall(); // It needs CAP_NET_ADMIN, or the helper.
 
 } // namespace neuwerk::daemon

@@ -4,6 +4,7 @@
 // a `throw` route, which continues in the main table. The administrator's routes are never changed.
 #include "features/pair/public_source.h"
 
+#include "base/helper/helper.h"
 #include "base/netlink/tables.h"
 
 #include <linux/fib_rules.h>
@@ -137,6 +138,10 @@ Result<> PublicSource::update(const std::vector<FloatingAddress> &floating, cons
 	if (sources.empty() && !may_be_installed_)
 		return {};
 	may_be_installed_ = true;
+	if (helper::is_connected())
+		return helper::call(helper::RoutePublicSource{!sources.empty()}).transform([&] {
+			may_be_installed_ = !sources.empty();
+		});
 	const auto main = sources.empty() ? MirroredRoutes() : read_table(RT_TABLE_MAIN);
 	const auto present = read_table(mirror_table);
 	if (!main || !present)

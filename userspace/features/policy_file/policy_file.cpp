@@ -1,6 +1,7 @@
 // Compares policy.file with the current revision.
 #include "features/policy_file/policy_file.h"
 
+#include "base/delegated_files.h"
 #include "base/log.h"
 #include "base/printable.h"
 #include "base/text.h"
@@ -153,7 +154,7 @@ bool PolicyFile::was_applied_since_edit(const PolicyConfig &config, const std::s
 {
 	struct stat status {};
 	const auto history = policy_.policies().policy_history();
-	if (!history || history->empty() || stat(config.file.c_str(), &status) != 0)
+	if (!history || history->empty() || !stat_file(config.file, status))
 		return false;
 	const std::int64_t edited_ms = status.st_ctim.tv_sec * 1000 + status.st_ctim.tv_nsec / 1'000'000;
 	for (const PolicyRecord &each : std::span(*history).subspan(1)) {
@@ -215,7 +216,7 @@ bool PolicyFile::is_superseded(const std::string &file, const PolicyRecord &curr
 {
 	const PolicyConfig config = policy_.controller().config().policy;
 	struct stat status {};
-	if (stat(config.file.c_str(), &status) == 0 &&
+	if (stat_file(config.file, status) &&
 	    status.st_mtime < parse_time_ms(current.time).value_or(0) / 1000)
 		return true;
 	const auto history = policy_.policies().policy_history().value_or(std::vector<PolicyRecord>());

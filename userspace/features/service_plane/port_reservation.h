@@ -1,6 +1,7 @@
 // Lends the proxy's part of dataplane.nat.ports to SNAT while the proxy is not running.
 #pragma once
 
+#include "base/helper/helper.h"
 #include "base/log.h"
 #include "controller/config/proxy_ports.h"
 #include "dataplane/maps/maps.h"
@@ -16,8 +17,8 @@ public:
 	{
 		if (ports_.count == 0)
 			return;
-		if (auto map =
-			    dataplane::Map::open(config.paths.bpffs + "/nat_config", sizeof(nw_nat_config)))
+		if (auto map = dataplane::Map::open(helper::pins_of(config.paths.bpffs) + "/nat_config",
+						    sizeof(nw_nat_config)))
 			nat_ = std::move(*map);
 		else
 			log::warning("SNAT cannot use the ports of the proxy: " + map.error().what);

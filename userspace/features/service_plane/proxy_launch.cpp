@@ -1,10 +1,13 @@
 // Builds the arguments of neuwerk-proxy, and chooses the source of its connections.
 #include "features/service_plane/proxy_launch.h"
 
+#include "base/helper/helper.h"
+#include "base/log.h"
 #include "base/text.h"
 #include "cluster/enrolment/enrolment.h"
 #include "controller/config/proxy_ports.h"
 #include "controller/config/proxy_socket.h"
+#include "controller/host/host_before.h"
 #include "controller/supervision/program_files.h"
 #include "features/service_plane/proxy_config.h"
 
@@ -31,50 +34,81 @@ std::vector<std::string> inside_ports_of(const Config &config)
 	return names;
 }
 
+std::vector<const DataPortState *> explicit_ports_of(const Config &config, const Facts &facts)
+{
+	std::vector<const DataPortState *> ports;
+	for (std::size_t i = 0; config.of<ProxyConfig>().port != 0 && i < facts.size(); i++)
+		if (config.dataplane.ports[i].side != NW_SIDE_OUTSIDE && facts[i].index != 0)
+			ports.push_back(&facts[i]);
+	return ports;
+}
+
 } // namespace
 
-PollerProcess proxy_process_of(const Config &config, std::vector<std::string> command)
+PollerProcess proxy_process_of(const Config &config, std::vector<std::string> command, std::string tag)
 {
-	return {std::move(command), config.paths.run + "/proxy.lock", proxy_socket_of(config)};
+	return {std::move(command),
+		config.paths.run + "/proxy.lock",
+		proxy_socket_of(config),
+		{helper::Program::proxy, std::move(tag)}};
+}
+
+std::string proxy_binary_of(const Config &config)
+{
+	return program_path(config.of<ProxyConfig>().binary, "neuwerk-proxy");
+}
+
+std::vector<std::string> proxy_command_of(const Config &config, const Facts &facts, const std::string &tag)
+{
+	const auto &proxy = config.of<ProxyConfig>();
+	std::vector<std::string> command{
+		proxy_binary_of(config), "--bpffs",   config.paths.bpffs,           "--run",
+		config.paths.run,        "--threads", text(thread_count_of(proxy)), "--hold-syns",
+		"--keep-client-address"};
+	if (!proxy.upstream_ca.empty())
+		command.insert(command.end(), {"--upstream-ca", proxy.upstream_ca});
+	if (const auto [first, count] = proxy_ports_of(config.dataplane); count != 0)
+		command.insert(command.end(),
+			       {"--first-source-port", text(first), "--source-ports", text(count)});
+	if (proxy.port != 0)
+		command.insert(command.end(), {"--port", text(proxy.port)});
+	for (const DataPortState *port : explicit_ports_of(config, facts))
+		command.insert(command.end(), {"--interface", port->interface});
+	command.insert(command.end(),
+		       {"--log-level", std::string(log::name(config.log_level)), "--tag", tag});
+	return command;
 }
 
 ProxyLaunch proxy_launch_of(const Config &config, const Facts &facts, const ProxyLaunch &previous)
 {
 	const auto &proxy = config.of<ProxyConfig>();
-	const PathsConfig &paths = config.paths;
-	std::vector<std::string> command{program_path(proxy.binary, "neuwerk-proxy"),
-					 "--bpffs",
-					 paths.bpffs,
-					 "--run",
-					 paths.run,
-					 "--threads",
-					 text(thread_count_of(proxy)),
-					 "--hold-syns",
-					 "--keep-client-address"};
-	const std::string binary_version = file_identity(command.front());
-	const std::string libraries =
-		previous.binary == binary_version ? previous.libraries : libraries_identity(command.front());
-	std::string tag =
-		text(binary_version, ',', libraries, ',', file_identity(paths.bpffs + "/proxy_listeners"),
-		     ',', proxy.threads, ',', proxy.port, ',', file_identity(paths.bpffs + "/config"));
-	if (!proxy.upstream_ca.empty())
-		command.insert(command.end(), {"--upstream-ca", proxy.upstream_ca});
-	if (const auto [first, count] = proxy_ports_of(config.dataplane); count != 0) {
-		command.insert(command.end(),
-			       {"--first-source-port", text(first), "--source-ports", text(count)});
+	const std::string path = proxy_binary_of(config), pins = helper::pins_of(config.paths.bpffs);
+	const std::string binary = binary_identity(helper::Program::proxy, path);
+	const std::string libraries = previous.binary == binary
+					      ? previous.libraries
+					      : libraries_identity(helper::Program::proxy, path);
+	std::string tag = text(binary, ',', libraries, ',', file_identity(pins + "/proxy_listeners"), ',',
+			       proxy.threads, ',', proxy.port, ',', file_identity(pins + "/config"));
+	if (const auto [first, count] = proxy_ports_of(config.dataplane); count != 0)
 		tag += text(',', first, '+', count);
-	}
-	if (proxy.port != 0)
-		command.insert(command.end(), {"--port", text(proxy.port)});
-	for (std::size_t i = 0; proxy.port != 0 && i < facts.size(); i++)
-		if (config.dataplane.ports[i].side != NW_SIDE_OUTSIDE && facts[i].index != 0) {
-			command.insert(command.end(), {"--interface", facts[i].interface});
-			tag += text(',', facts[i].index);
-		}
-	command.insert(command.end(),
-		       {"--log-level", std::string(log::name(config.log_level)), "--tag", tag});
-	return {proxy_process_of(config, std::move(command)), binary_version.empty() ? "" : tag,
-		binary_version, libraries};
+	for (const DataPortState *port : explicit_ports_of(config, facts))
+		tag += text(',', port->index);
+	return {proxy_process_of(config, {}, tag), binary.empty() ? "" : tag, binary, libraries};
+}
+
+// TIME-WAIT would use up the proxy's source ports for one busy server. The kernel reuses such a port only
+// with TCP timestamps, so their number is limited too. Beyond that limit, a closed socket is freed at once.
+void limit_time_wait(const Config &config, Files &files)
+{
+	constexpr int time_wait_part = 4;
+	const int own_count = proxy_ports_of(config.dataplane).count;
+	const int socket_count = (own_count != 0 ? own_count : NW_HOST_PORT_COUNT) / time_wait_part;
+	HostBefore before(files, config.paths.state, false);
+	const auto changed = before.change("/proc/sys/net/ipv4/tcp_tw_reuse", "1").and_then([&](bool) {
+		return before.change("/proc/sys/net/ipv4/tcp_max_tw_buckets", text(socket_count));
+	});
+	if (!changed)
+		log::warning("the proxy may run out of source ports: " + changed.error().what);
 }
 
 v1::ProxySettings proxy_settings_of(const Config &config, const Facts &facts)

@@ -16,11 +16,16 @@ struct ProxyLaunch {
 	std::string binary, libraries; // their identities, which are part of the tag
 };
 
-[[nodiscard]] PollerProcess proxy_process_of(const Config &config, std::vector<std::string> command = {});
+[[nodiscard]] PollerProcess proxy_process_of(const Config &config, std::vector<std::string> command = {},
+					     std::string tag = {});
+[[nodiscard]] std::string proxy_binary_of(const Config &config);
+[[nodiscard]] std::vector<std::string> proxy_command_of(const Config &config, const Facts &facts,
+							const std::string &tag);
 // A new proxy ends the proxied connections, so an updated library waits for a restart of neuwerkd: the
 // libraries of `previous` count while the binary is the same.
 [[nodiscard]] ProxyLaunch proxy_launch_of(const Config &config, const Facts &facts,
 					  const ProxyLaunch &previous);
+void limit_time_wait(const Config &config, Files &files); // It needs root.
 // The result has no signer.
 [[nodiscard]] v1::ProxySettings proxy_settings_of(const Config &config, const Facts &facts);
 [[nodiscard]] steering::SteeredPorts steered_ports_of(const Config &config);

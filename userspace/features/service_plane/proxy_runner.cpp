@@ -1,6 +1,7 @@
 // Compares the steering and the proxy with what is wanted, twice a second and after each change.
 #include "features/service_plane/proxy_runner.h"
 
+#include "base/helper/helper.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "controller/config/proxy_socket.h"
@@ -200,11 +201,11 @@ Result<> ProxyRunner::check_host(const State &state)
 Result<> ProxyRunner::install()
 {
 	const Config &config = deps_.config;
-	NW_TRY(steering_.install(steered_ports_of(config), dns_listeners_));
-	NW_TRY(repair_routing_rules()); // Other rules may precede the new ones.
+	steering_.set_dns_listeners(dns_listeners_);
+	NW_TRY(helper::call(helper::InstallSteering{}));
 	if (fallback_)
 		return {};
-	return steering::FallbackListener::start(config.paths.bpffs, deps_.on_reset)
+	return steering::FallbackListener::start(helper::pins_of(config.paths.bpffs), deps_.on_reset)
 		.transform([this](auto &&started) { fallback_ = std::forward<decltype(started)>(started); });
 }
 
@@ -280,7 +281,7 @@ Result<> ProxyRunner::retire()
 	supervisor_.reset();
 	client_.reset();
 	fallback_.reset();
-	return steering_.remove().transform([this] {
+	return helper::call(helper::RemoveSteering{}).transform([this] {
 		is_active_ = false;
 		log::info("stopped the proxy, which the policy does not need");
 	});

@@ -1,6 +1,7 @@
 // Connects the proxy with the policy, the interception CA, the DNS proxy and the findings.
 #include "features/service_plane/service_plane.h"
 
+#include "base/helper/helper.h"
 #include "base/log.h"
 #include "base/printable.h"
 #include "base/resolver/resolver.h"
@@ -8,8 +9,6 @@
 #include "controller/config/proxy_socket.h"
 #include "controller/modes/fabric/fabric_node.h"
 #include "features/blocklist/blocklist.h"
-#include "controller/config/proxy_ports.h"
-#include "controller/host/host.h"
 #include "features/dns/dns.h"
 #include "policy/inspection/reason.h"
 #include "features/injection/injection.h"
@@ -34,21 +33,6 @@ constexpr Duration proxy_start_timeout = std::chrono::seconds(5); // A policy wr
 constexpr Duration proxy_stop_step = std::chrono::milliseconds(20);
 constexpr Duration host_change_pause = std::chrono::milliseconds(250);
 constexpr int proxy_stop_step_count = 250;
-
-// TIME-WAIT would use up the proxy's source ports for one busy server. The kernel reuses such a port only
-// with TCP timestamps, so their number is limited too. Beyond that limit, a closed socket is freed at once.
-void limit_time_wait(const Context &context)
-{
-	constexpr int time_wait_part = 4;
-	const int own_count = proxy_ports_of(context.config.dataplane).count;
-	const int socket_count = (own_count != 0 ? own_count : NW_HOST_PORT_COUNT) / time_wait_part;
-	HostBefore before(context.files, context.config.paths.state, false);
-	const auto changed = before.change("/proc/sys/net/ipv4/tcp_tw_reuse", "1").and_then([&](bool) {
-		return before.change("/proc/sys/net/ipv4/tcp_max_tw_buckets", text(socket_count));
-	});
-	if (!changed)
-		log::warning("the proxy may run out of source ports: " + changed.error().what);
-}
 
 v1::ProxyAnswer answer_of(std::uint64_t id, const Result<names::Probe> &result)
 {
@@ -142,8 +126,8 @@ Result<> ServicePlane::start(Phase phase)
 	if (phase != Phase::restore || config.dataplane.ports.empty())
 		return {};
 	const auto &proxy = config.of<ProxyConfig>();
-	auto steering =
-		steering::Steering::open(config.paths.bpffs, proxy.http_ports, proxy.answers_forbidden);
+	auto steering = steering::Steering::open(helper::pins_of(config.paths.bpffs), proxy.http_ports,
+						 proxy.answers_forbidden);
 	if (!steering) {
 		start_fault_ = steering.error().what;
 		return {};
@@ -192,7 +176,7 @@ void ServicePlane::require(bool is_needed_by_policy)
 		return;
 	runner_->require(is_needed);
 	if (is_needed && !was_needed)
-		limit_time_wait(context_);
+		(void)helper::call(helper::LimitTimeWait{});
 }
 
 // A committed policy is enforced even if the proxy does not start. Its connections are then reset.

@@ -1,6 +1,7 @@
 // Runs the program under timeout(1), which also ends the processes that the program has started.
 #include "features/takeover/command_cloud.h"
 
+#include "base/helper/helper.h"
 #include "base/printable.h"
 #include "base/text.h"
 #include "controller/supervision/run_command.h"
@@ -31,12 +32,21 @@ std::vector<Resource> CommandCloud::resources() const
 	return {{Resource::Kind::command, program_}};
 }
 
+daemon::CommandOutput CommandCloud::execute(const std::string &verb) const
+{
+	using enum helper::Command;
+	if (helper::is_connected())
+		return helper::call(helper::RunCommand{verb == "claim" ? claim_takeover : check_takeover})
+			.value_or(daemon::CommandOutput());
+	return daemon::run_command({"timeout", text("--kill-after=", kill_delay.count()),
+				    text(timeout_.count()), program_, verb},
+				   {timeout_ + 2 * kill_delay, output_limit_bytes});
+}
+
 CloudResult<Observation> CommandCloud::run(const std::string &verb) const
 {
 	const std::string timeout_s = text(timeout_.count());
-	const daemon::CommandOutput done = daemon::run_command(
-		{"timeout", text("--kill-after=", kill_delay.count()), timeout_s, program_, verb},
-		{timeout_ + 2 * kill_delay, output_limit_bytes});
+	const daemon::CommandOutput done = execute(verb);
 	const std::string line = last_line_of(done.output), command = text('`', program_, ' ', verb, '`');
 	if (done.exit_status == 0 || (done.exit_status == exit_elsewhere && verb == "check"))
 		return Observation{done.exit_status == 0 ? Location::here : Location::elsewhere, line};

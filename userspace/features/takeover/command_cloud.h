@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/clock.h"
+#include "controller/supervision/run_command.h"
 #include "features/takeover/cloud.h"
 
 namespace neuwerk::takeover {
@@ -18,6 +19,9 @@ public:
 	[[nodiscard]] CloudCheck check(const HostPorts &ports, bool with_dry_run) override;
 	[[nodiscard]] std::vector<CloudResult<std::string>>
 	claim(const HostPorts &ports, const std::vector<std::size_t> &indexes) override;
+
+	// Runs the program as root, with the verb `check` or `claim`.
+	[[nodiscard]] daemon::CommandOutput execute(const std::string &verb) const;
 
 private:
 	[[nodiscard]] CloudResult<Observation> run(const std::string &verb) const;

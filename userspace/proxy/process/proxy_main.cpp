@@ -1,4 +1,5 @@
 // Starts neuwerk-proxy: it opens its maps and sockets as root, gives up all privileges, and serves.
+#include "base/accounts/accounts.h"
 #include "base/error_codes.h"
 #include "base/files.h"
 #include "base/log.h"
@@ -170,12 +171,16 @@ void report_throttled(Flows &flows, dataplane::Backlog &backlog, Outbox &outbox)
 {
 	required(prepare_confinement());
 	MarkedSockets marked(required(MarkedSockets::start_helper()));
-	const Fd lock = required(take_lock(options.run + "/proxy.lock"));
+	const auto as_owner = [owner = owner_of_directory(options.run)](const auto &task) {
+		const ActingAs acting(owner);
+		return task();
+	};
+	const Fd lock = required(as_owner([&] { return take_lock(options.run + "/proxy.lock"); }));
 	std::vector<std::string> upstream_ca;
 	if (!options.upstream_ca.empty())
 		upstream_ca.push_back(required(SystemFiles().read(options.upstream_ca)));
 	std::vector<dataplane::Map> maps;
-	const sets::SetFile set_file = sets::SetFile::open_for_reading(options.run);
+	const sets::SetFile set_file = as_owner([&] { return sets::SetFile::open_for_reading(options.run); });
 	const dataplane::DataplaneMemory memory = open_memory(options.bpffs, maps, set_file.tables());
 	inspection::LivePolicy policy(memory, inspection::TrustAnchors::of_system(upstream_ca));
 	ClientRoutes routes(memory);
@@ -208,8 +213,9 @@ void report_throttled(Flows &flows, dataplane::Backlog &backlog, Outbox &outbox)
 			       .on_upstream_ca = [&](auto pem) {
 				       policy.set_anchors(inspection::TrustAnchors::of_system(pem));
 			       }});
-	required(control.listen(options.run + "/proxy.sock"));
-	Fd verdict_socket = required(inspection::VerdictServer::listen(options.run));
+	required(as_owner([&] { return control.listen(options.run + "/proxy.sock"); }));
+	Fd verdict_socket =
+		required(as_owner([&] { return inspection::VerdictServer::listen(options.run); }));
 	UplinkWatch uplinks = required(UplinkWatch::open());
 	required(leave_root());
 	const auto probe = [&](const inspection::Connection &connection, Engine::Probed done) {

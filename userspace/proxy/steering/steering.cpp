@@ -105,22 +105,21 @@ Result<> Steering::attach()
 	return {};
 }
 
-Result<> Steering::install(const SteeredPorts &ports, std::span<const Endpoint> dns_listeners)
+void Steering::set_dns_listeners(std::span<const Endpoint> listeners)
 {
 	for (std::size_t i = 0; i < NW_DNS_LISTENER_LIMIT; i++) {
-		const Endpoint listener = i < dns_listeners.size() ? dns_listeners[i] : Endpoint();
+		const Endpoint listener = i < listeners.size() ? listeners[i] : Endpoint();
 		config_.as<nw_proxy_config>()->dns_listener[i] = {model::to_abi(listener.address),
 								  listener.port, 0};
 	}
+}
+
+Result<> Steering::install(const SteeredPorts &ports)
+{
 	NW_TRY(attach());
 	NW_TRY(route_locally(ports));
 	set_steering(config_, true);
 	return {};
-}
-
-Result<> Steering::remove()
-{
-	return uninstall(bpffs_);
 }
 
 bool Steering::is_installed() const

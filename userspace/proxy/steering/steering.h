@@ -22,9 +22,10 @@ public:
 	[[nodiscard]] static Result<Steering>
 	open(const std::string &bpffs, std::span<const std::uint16_t> http_ports, bool answers_forbidden);
 
-	// Repairs what is missing, so call it periodically. The first call replaces an earlier program.
-	[[nodiscard]] Result<> install(const SteeredPorts &ports, std::span<const Endpoint> dns_listeners);
-	[[nodiscard]] Result<> remove();
+	void set_dns_listeners(std::span<const Endpoint> listeners);
+	// Repairs what is missing, so call it periodically. The first call replaces an earlier program. It
+	// needs privileges.
+	[[nodiscard]] Result<> install(const SteeredPorts &ports);
 	// This includes a part of it that an earlier process has left.
 	[[nodiscard]] bool is_installed() const;
 

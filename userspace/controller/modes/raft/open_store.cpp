@@ -1,6 +1,7 @@
 // Checks the disk and the key, and opens the store.
 #include "controller/modes/raft/open_store.h"
 
+#include "base/delegated_files.h"
 #include "base/disk_space.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -71,7 +72,7 @@ Result<> provide_token(const Config &config, Files &files)
 	const ClusterConfig &cluster = *config.cluster;
 	std::error_code unused;
 	if (!config.publication || !cluster.bind.address.is_loopback() || !cluster.join_seeds.empty() ||
-	    std::filesystem::exists(cluster.token_path, unused) ||
+	    file_exists(cluster.token_path) ||
 	    std::filesystem::exists(cluster.data_directory + "/tls/node.crt", unused))
 		return {};
 	return add_bootstrap_token(files, cluster.token_path, "first", unix_ms()).transform([&] {

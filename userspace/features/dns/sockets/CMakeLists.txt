@@ -1,2 +1,2 @@
 # DNS transport over UDP, TCP and TLS.
-nw_module(names_sockets LINK nw_names Boost::headers OpenSSL::SSL Threads::Threads)
+nw_module(names_sockets LINK nw_helper_client nw_names Boost::headers OpenSSL::SSL Threads::Threads)

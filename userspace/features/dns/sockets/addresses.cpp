@@ -3,6 +3,8 @@
 
 #include "base/address.h"
 #include "base/files.h"
+#include "base/helper/helper.h"
+#include "features/dns/sockets/receive_buffer.h"
 
 #include <cstring>
 
@@ -15,11 +17,19 @@ constexpr int upstream_buffer_bytes = 1 << 20, backlog_count = 1024;
 
 void set_option(const Fd &socket, int level, int name, int value)
 {
-	if (setsockopt(socket.get(), level, name, &value, sizeof value) != 0 && name == SO_RCVBUFFORCE)
-		setsockopt(socket.get(), level, SO_RCVBUF, &value, sizeof value);
+	(void)setsockopt(socket.get(), level, name, &value, sizeof value);
 }
 
 } // namespace
+
+void enlarge_receive_buffer(int socket, bool is_listener)
+{
+	const int bytes = is_listener ? listener_buffer_bytes : upstream_buffer_bytes;
+	if (helper::is_connected())
+		(void)helper::call(helper::EnlargeDnsBuffer{Fd(dup(socket)), is_listener});
+	else if (setsockopt(socket, SOL_SOCKET, SO_RCVBUFFORCE, &bytes, sizeof bytes) != 0)
+		setsockopt(socket, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof bytes);
+}
 
 SocketAddress::SocketAddress(const Endpoint &endpoint, std::uint32_t scope)
 {
@@ -51,8 +61,10 @@ Result<Fd> bound_socket(const Endpoint &endpoint, int type)
 	Fd made(socket(address.get()->sa_family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
 	if (made) {
 		set_option(made, IPPROTO_IP, IP_FREEBIND, 1);
-		set_option(made, SOL_SOCKET, type == SOCK_STREAM ? SO_REUSEADDR : SO_RCVBUFFORCE,
-			   listener_buffer_bytes);
+		if (type == SOCK_STREAM)
+			set_option(made, SOL_SOCKET, SO_REUSEADDR, 1);
+		else
+			enlarge_receive_buffer(made.get(), true);
 	}
 	if (!made || bind(made.get(), address.get(), address.bytes) != 0 ||
 	    (type == SOCK_STREAM && listen(made.get(), backlog_count) != 0))
@@ -66,7 +78,7 @@ Result<Fd> connected_socket(const Endpoint &endpoint)
 	Fd made(socket(address.get()->sa_family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
 	if (!made || connect(made.get(), address.get(), address.bytes) != 0)
 		return std::unexpected(system_error("connect", format_endpoint(endpoint), errno));
-	set_option(made, SOL_SOCKET, SO_RCVBUFFORCE, upstream_buffer_bytes);
+	set_option(made, SOL_SOCKET, SO_RCVBUF, upstream_buffer_bytes);
 	return made;
 }
 

@@ -1,6 +1,8 @@
 // Sends and receives UDP datagrams in batches.
 #include "features/dns/sockets/outlet.h"
 
+#include "features/dns/sockets/receive_buffer.h"
+
 #include <boost/asio/posix/stream_descriptor.hpp>
 #include <boost/asio/post.hpp>
 
@@ -11,6 +13,8 @@ namespace neuwerk::names {
 namespace {
 
 constexpr std::size_t batch_count = 64, message_bytes = 4096;
+// The replies to this many queries fit the buffer that needs no privilege. Most sockets never send more.
+constexpr std::size_t busy_query_count = 128;
 
 // The arguments of recvmmsg. They are set up once, because most batches are short.
 struct ReceiveBatch {
@@ -50,6 +54,8 @@ public:
 			{to ? SocketAddress(to->endpoint, to->scope) : SocketAddress(), message.size()});
 		bytes_ += message;
 		is_connected_ = !to;
+		if (is_connected_ && ++query_count_ == busy_query_count)
+			enlarge_receive_buffer(socket_.native_handle(), false);
 		return waiting_.size() == 1;
 	}
 	void flush() override;
@@ -75,6 +81,7 @@ private:
 	boost::asio::posix::stream_descriptor socket_;
 	Events events_;
 	bool is_reading_ = true, is_connected_ = false;
+	std::size_t query_count_ = 0;
 	std::vector<Waiting> waiting_;
 	std::string bytes_; // the payloads of the queued datagrams
 };

@@ -2,6 +2,7 @@
 #include "features/dns/sockets/outlet.h"
 
 #include "base/address.h"
+#include "base/delegated_files.h"
 #include "base/text.h"
 
 #include <boost/asio/ip/tcp.hpp>
@@ -221,7 +222,7 @@ Result<Trust> trust_in(const std::string &ca_file)
 	SSL_CTX_set_verify(trust.get(), SSL_VERIFY_PEER, nullptr);
 	if (ca_file.empty())
 		SSL_CTX_set_default_verify_paths(trust.get());
-	else if (SSL_CTX_load_verify_file(trust.get(), ca_file.c_str()) != 1)
+	else if (SSL_CTX_load_verify_file(trust.get(), ReadablePath(ca_file).c_str()) != 1)
 		return fail(ErrorKind::invalid_argument,
 			    text("dns.upstream_ca: ", ca_file, " is no readable PEM certificate"));
 	return trust;

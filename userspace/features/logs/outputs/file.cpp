@@ -1,16 +1,15 @@
 // Appends whole lines to a file, and rotates it by size.
 //
 // Each batch opens the file again, so another program may rename, truncate or delete it without a signal.
+#include "base/delegated_files.h"
 #include "base/fd.h"
 #include "base/files.h"
 #include "base/text.h"
 #include "features/logs/outputs/writer.h"
 
-#include <fcntl.h>
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <cstdio>
 
 namespace neuwerk::logs {
 
@@ -45,9 +44,7 @@ private:
 	// Returns 0 if the file has reached its size limit.
 	[[nodiscard]] Result<std::size_t> append(Records records) const
 	{
-		const Fd file(open(
-			settings_.path.c_str(),
-			O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0640));
+		const Fd file = open_file(settings_.path, FilePurpose::append);
 		struct stat facts {};
 		if (!file || fstat(file.get(), &facts) != 0)
 			return failure("open");
@@ -90,10 +87,10 @@ private:
 			return age == 0 ? settings_.path : text(settings_.path, '.', age);
 		};
 		std::uint32_t age = 1;
-		while (age < settings_.keep_count && access(name(age).c_str(), F_OK) == 0)
+		while (age < settings_.keep_count && file_exists(name(age)))
 			age++;
 		for (; age > 0; age--)
-			if (std::rename(name(age - 1).c_str(), name(age).c_str()) != 0)
+			if (!change_file(FileChange::rename, name(age - 1), name(age)))
 				return failure("rotate");
 		return {};
 	}

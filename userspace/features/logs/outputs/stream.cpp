@@ -2,6 +2,7 @@
 #include "features/logs/outputs/stream.h"
 
 #include "base/address.h"
+#include "base/delegated_files.h"
 #include "base/text.h"
 
 #include <linux/sockios.h>
@@ -43,13 +44,13 @@ Result<TlsContext> load_tls(const TlsSettings &tls)
 	SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
 	SSL_CTX_set_default_passwd_cb(context, [](char *, int, int, void *) { return 0; }); // never prompts
 	if ((tls.ca_path.empty() ? SSL_CTX_set_default_verify_paths(context)
-				 : SSL_CTX_load_verify_file(context, tls.ca_path.c_str())) != 1)
+				 : SSL_CTX_load_verify_file(context, ReadablePath(tls.ca_path).c_str())) != 1)
 		return tls_failure("ca_path " + tls.ca_path);
 	if (tls.cert_path.empty())
 		return owner;
-	if (SSL_CTX_use_certificate_chain_file(context, tls.cert_path.c_str()) != 1)
+	if (SSL_CTX_use_certificate_chain_file(context, ReadablePath(tls.cert_path).c_str()) != 1)
 		return tls_failure("cert_path " + tls.cert_path);
-	if (SSL_CTX_use_PrivateKey_file(context, tls.key_path.c_str(), SSL_FILETYPE_PEM) != 1 ||
+	if (SSL_CTX_use_PrivateKey_file(context, ReadablePath(tls.key_path).c_str(), SSL_FILETYPE_PEM) != 1 ||
 	    SSL_CTX_check_private_key(context) != 1)
 		return tls_failure("key_path " + tls.key_path);
 	return owner;

@@ -15,10 +15,12 @@ services:
       - NET_ADMIN # attaches them
       - NET_RAW # opens packet sockets
       - IPC_LOCK # locks the buffers of AF_XDP
-      # The proxy runs as its own user. A policy without `tls` rules needs none of these three.
+      # Whatever reads the network runs as an unprivileged user, who owns the stored files.
       - SETUID
       - SETGID
       - KILL
+      - CHOWN
+      - DAC_OVERRIDE
     security_opt: [apparmor=unconfined, no-new-privileges] # Docker's AppArmor profile forbids mounts.
     sysctls: {net.ipv4.ip_forward: 0, net.ipv4.ip_unprivileged_port_start: 0}
     healthcheck: {test: [CMD, neuwerkctl, ready], interval: 5s, start_period: 60s}

@@ -1,0 +1,161 @@
+// Changes owners through descriptors, because a process of the daemon's user may rename files meanwhile.
+#include "daemon/helper/ownership.h"
+
+#include "api/certificates/tls_material.h"
+#include "base/log.h"
+#include "base/read_limit.h"
+#include "base/text.h"
+#include "daemon/helper/trusted_path.h"
+#include "dataplane/maps/maps.h"
+
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+
+#include <algorithm>
+#include <filesystem>
+
+namespace neuwerk::daemon {
+
+namespace {
+
+constexpr int depth_limit_count = 16;
+
+// The owner of one of these could replace the files of other programs.
+bool is_shared_directory(const Fd &directory)
+{
+	struct stat own {};
+	if (fstat(directory.get(), &own) != 0)
+		return true;
+	return std::ranges::any_of(std::array{"/",          "/dev/shm", "/etc",           "/etc/neuwerk",
+					      "/etc/pki",   "/etc/ssl", "/etc/ssl/certs", "/etc/ssl/private",
+					      "/home",      "/mnt",     "/opt",           "/root",
+					      "/run",       "/srv",     "/tmp",           "/usr",
+					      "/usr/local", "/var",     "/var/cache",     "/var/lib",
+					      "/var/log",   "/var/tmp"},
+				   [&](const char *path) {
+					   struct stat shared {};
+					   return stat(path, &shared) == 0 && shared.st_dev == own.st_dev &&
+						  shared.st_ino == own.st_ino;
+				   });
+}
+
+// A directory changes last, so one that belongs to the user may contain that user's hard links.
+Result<> change_owner(const Fd &file, const std::string &path, uid_t uid, bool is_exposed = false,
+		      int depth = 0)
+{
+	struct stat status {};
+	struct statfs system {};
+	if (fstat(file.get(), &status) != 0 || S_ISLNK(status.st_mode) || depth == depth_limit_count)
+		return {};
+	if (S_ISDIR(status.st_mode)) {
+		if (fstatfs(file.get(), &system) == 0 && system.f_type == BPF_FS_MAGIC)
+			return {};
+		std::error_code code;
+		for (std::filesystem::directory_iterator entry(text("/proc/self/fd/", file.get()), code), end;
+		     !code && entry != end; entry.increment(code))
+			NW_TRY(change_owner(Fd(open(entry->path().c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC)),
+					    text(path, '/', entry->path().filename().string()), uid,
+					    status.st_uid == uid, depth + 1));
+	} else if (is_exposed && status.st_nlink > 1) {
+		return {};
+	}
+	if (status.st_uid == uid || fchownat(file.get(), "", uid, -1, AT_EMPTY_PATH) == 0 || errno == EROFS)
+		return {};
+	Error error = system_error("change the owner", path, errno);
+	error.what += error.kind == ErrorKind::forbidden ? ": it needs CAP_CHOWN" : "";
+	return std::unexpected(error);
+}
+
+// Below another directory of the daemon, it matters only if root has made it a link to elsewhere.
+Result<> hand_over_directory(const Config &config, const std::string &path, Account &account)
+{
+	const bool is_nested =
+		std::ranges::any_of(daemon_directories(config), std::bind_front(is_below, path));
+	if (!is_nested)
+		(void)make_directories(path); // The component that needs it reports a failure.
+	const Fd directory = open_trusted(path, account.uid);
+	if (!directory)
+		return {};
+	if (is_shared_directory(directory)) {
+		if (path == config.http.tls_directory) // The helper then opens its files.
+			return {};
+		return fail(ErrorKind::forbidden,
+			    text(path, " is shared with other programs, so it cannot belong to the user of "
+				       "neuwerkd: configure a directory below it"));
+	}
+	NW_TRY(change_owner(directory, path, account.uid));
+	if (!account.needs_search && !can_reach(account, path)) {
+		account.needs_search = true;
+		log::warning(text("neuwerkd can still read every file of this host, because only root can "
+				  "search a directory above ",
+				  path));
+	}
+	return {};
+}
+
+// The daemon renews a certificate that it has made, also at a configured path.
+void hand_over_own_certificate(const HttpConfig &http, uid_t uid)
+{
+	const api::TlsMaterial paths = api::tls_material_of(
+		{http.tls_directory, http.certificate_path, http.key_path, http.ca_path, {}, 0});
+	const Fd leaf = open_trusted(paths.certificate_path, uid);
+	struct stat status {};
+	if (fstat(leaf.get(), &status) != 0 || status.st_uid == uid || !S_ISREG(status.st_mode) ||
+	    !api::is_own_leaf(SystemFiles().read(text("/proc/self/fd/", leaf.get())).value_or("")))
+		return;
+	for (const std::string &path : {paths.ca_path, paths.key_path, paths.certificate_path})
+		(void)change_owner(open_trusted(path, uid), path, uid);
+}
+
+bool is_shared_map(const std::string &name)
+{
+	return name.starts_with("flow_table_") || name == "proxy_listeners" || name == "geneve_counters" ||
+	       std::ranges::any_of(dataplane::map_table(), [&](const auto &row) { return row.name == name; });
+}
+
+} // namespace
+
+std::vector<std::string> daemon_directories(const Config &config)
+{
+	std::vector<std::string> all{config.paths.state, config.paths.run, config.http.tls_directory};
+	if (config.cluster)
+		all.push_back(config.cluster->data_directory);
+	if (config.subscription)
+		all.push_back(config.subscription->cache_directory);
+	return all;
+}
+
+Result<Account> hand_over_files(const Config &config)
+{
+	Account account = daemon_account();
+	if (geteuid() != 0)
+		return account;
+	hand_over_own_certificate(config.http, account.uid);
+	for (const std::string &path : daemon_directories(config))
+		NW_TRY(hand_over_directory(config, path, account));
+	return account;
+}
+
+// Root stays the owner, because under systemd it may not override permissions.
+Result<> share_maps(const std::string &bpffs, const Account &account)
+{
+	const auto share = [&](const std::string &path, mode_t access) -> Result<> {
+		struct stat status {};
+		if (stat(path.c_str(), &status) != 0 ||
+		    (status.st_gid == account.gid && (status.st_mode & access) == access))
+			return {};
+		if (chown(path.c_str(), -1, account.gid) != 0 ||
+		    chmod(path.c_str(), status.st_mode | access) != 0)
+			return std::unexpected(system_error("change the group", path, errno));
+		return {};
+	};
+	std::error_code code;
+	for (const auto &entry : std::filesystem::directory_iterator(bpffs, code))
+		if (is_shared_map(entry.path().filename()))
+			NW_TRY(share(entry.path(), S_IRGRP | S_IWGRP));
+	return share(bpffs, S_IXGRP);
+}
+
+} // namespace neuwerk::daemon
