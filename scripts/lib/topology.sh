@@ -167,7 +167,7 @@ nw_bpffs_up() {
 	mountpoint -q "$1" || mount -t bpf bpf "$1"
 }
 
-# nw_bpffs_down DIRECTORY: unmounting drops every pin in it, and with the last pin the program detaches.
+# nw_bpffs_down DIRECTORY: without a poller, unmounting drops every pin, and with the last pin the program detaches.
 nw_bpffs_down() {
 	while mountpoint -q "$1"; do
 		umount "$1" || umount -l "$1"

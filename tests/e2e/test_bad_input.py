@@ -90,7 +90,9 @@ class Refusals(LiveTest):
                     self.expect_nothing_left(attached=[interface])
 
     def test_missing_privilege_is_named(self):
-        self.expect_refusal(self.run_daemon(before=NOBODY), "not permitted: run as root, or with CAP_BPF",
+        self.expect_refusal(self.run_daemon(before=NOBODY), "needs CAP_CHOWN, CAP_SETUID and CAP_SETGID", EXIT_PRIVILEGE)
+        only_users = ["setpriv", "--bounding-set=-all,+chown,+setuid,+setgid", "--inh-caps=-all"]
+        self.expect_refusal(self.run_daemon(before=only_users), "not permitted: run as root, or with CAP_BPF",
                             EXIT_PRIVILEGE)
         self.expect_nothing_left()
 

@@ -210,7 +210,7 @@ class FormerRouter(LiveTest):
         # Between two starts, with every program gone as after a reboot, and sysctl.d at work.
         self.assertEqual(self.appliance.stop(), 0)
         self.gate.run("sysctl", "-w", f"{FORWARD}=1", check=True)
-        shell(f"nw_bpffs_down {self.appliance.bpffs.parent}; nw_bpffs_up {self.appliance.bpffs.parent}")
+        shell(f"nw_end_processes {self.gate.namespace}; nw_bpffs_down {self.appliance.bpffs.parent}; nw_bpffs_up {self.appliance.bpffs.parent}")
         eventually(lambda: not self.appliance.attached(), "the programs are gone")
         self.assertIsNone(self.passes(), "a client reaches the outside between two starts")
 

@@ -70,6 +70,10 @@ class Privileges(unittest.TestCase):
             os.lchown(state / name, user, user)
         appliance.launch()
         eventually(lambda: appliance.http("/health")[0], "the daemon runs")
+        appliance.stop()
+        appliance.config["cluster"] = {"token_path": str(state / "soft/token")}
+        done = appliance.gate.run(BINARIES / "neuwerkd", "--config", appliance.write_config(), "token", "create", "--kid", "new")
+        self.assertIn("soft/token.new: Permission denied", done.stderr)
         self.assertEqual([each.stat().st_uid for each in (foreign, *foreign.iterdir())], [0, 0])
 
     def test_configured_files_work_where_only_root_may_read_and_write(self):
@@ -101,7 +105,7 @@ class Privileges(unittest.TestCase):
         appliance = self.appliance()
         appliance.directory.chmod(0o700)
         self.serve(appliance)
-        self.assertIn("can still read every file", appliance.log())
+        self.assertIn("can read every file", appliance.log())
         self.assertEqual(appliance.directory.stat().st_mode & 0o777, 0o700)
         appliance.stop()
         appliance.config["paths"]["state"] = "/var/tmp"

@@ -55,6 +55,7 @@ class ReleasedState(unittest.TestCase):
                     node.apply(ALLOW_ALL)
                     shutil.rmtree(node.directory / "run/tls-flows")
                     unpack(release / "tls-flows.tar.xz", node.directory / "run")
+                    node.gate.run("chown", "-R", "--reference", node.directory / "run", node.directory / "run/tls-flows", check=True)  # as a start does
                     pid = eventually(node.poller_pid, "the poller answers")
                     os.kill(pid, signal.SIGKILL)
                     eventually(lambda old=pid: node.poller_pid() not in (0, old), "another poller")

@@ -83,6 +83,7 @@ class Systemd:
         path.unlink(missing_ok=True)
         self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         self._socket.bind(str(path))
+        path.chmod(0o777)  # as systemd does, for the services of all users
         self._socket.setblocking(False)
         self._notifications: list[str] = []
         os.environ.update(NOTIFY_SOCKET=str(path), WATCHDOG_USEC="3000000")

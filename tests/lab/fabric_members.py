@@ -25,6 +25,7 @@ class Lan(contextlib.ExitStack):
     def __init__(self, name: str, count: int):
         super().__init__()
         self.folder = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="nw-fabric-")))
+        self.folder.chmod(0o755)  # neuwerkd then has only its usual capabilities.
         self.switch = self._namespace(f"nw-{name}-switch")
         self.hosts = [self._namespace(f"nw-{name}-{index}") for index in range(count)]
         switch = f"ip -n {self.switch.namespace}"

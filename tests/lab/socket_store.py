@@ -19,6 +19,7 @@ class SocketStore:
         path.unlink(missing_ok=True)
         self._listener, self._kept = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK), list[int]()
         self._listener.bind(str(path))
+        path.chmod(0o777)  # as systemd does, for the services of all users
         self._lock = threading.Lock()
         threading.Thread(target=self._keep_receiving, daemon=True).start()  # The kernel queues only ten messages.
 

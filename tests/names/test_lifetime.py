@@ -128,6 +128,7 @@ class Restarts(NamesTest):
         self.addCleanup(self.appliance.start)
         notify = self.enterContext(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
         notify.bind(str(self.appliance.directory / "notify"))
+        (self.appliance.directory / "notify").chmod(0o777)  # as systemd does
         notify.settimeout(30)
         address, pid, kept = self.upstream.add("meanwhile.allowed"), self.spawn(notify, []), array.array("i")
         while not kept:

@@ -161,6 +161,7 @@ class Drain(ServiceTest):
         self.appliance.config["balancer"] |= {"drain_on_stop_secs": 1, "addresses": [SHARED]}
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
             systemd.bind(str(self.folder / "notify"))
+            (self.folder / "notify").chmod(0o777)  # as systemd does
             with unittest.mock.patch.dict(os.environ, NOTIFY_SOCKET=systemd.getsockname()):
                 self.appliance.start()
             self.assertNotIn(SHARED6, self.loopback())

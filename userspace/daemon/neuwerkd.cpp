@@ -22,6 +22,7 @@
 #include "controller/supervision/notify.h"
 #include "daemon/start_failures.h"
 #include "controller/supervision/standing_poller.h"
+#include "daemon/helper/daemon_files.h"
 #include "features/balancer/loopback_addresses.h"
 #include "features/geneve/geneve.h"
 #include "features/service_plane/service_plane.h"
@@ -85,7 +86,6 @@ std::expected<Opening, Failure> open_parts(const std::string &config_path, const
 // error. Whoever lacks the privilege is told when XDP is to be attached.
 void stop_forwarding()
 {
-	log::open("neuwerkd", log::Level::info);
 	if (const auto closed = close_forwarding(); !closed && closed.error().kind != ErrorKind::forbidden)
 		log::warning(text("only net.ipv4.ip_forward keeps the kernel from forwarding: ",
 				  closed.error().what));
@@ -94,7 +94,7 @@ void stop_forwarding()
 // Everything that a start changed, after the programs are gone; forwarding last. Whether there was anything.
 Result<bool> give_host_back(const Config &config)
 {
-	SystemFiles files;
+	DaemonFiles files(owner_of_directory(config.paths.state));
 	HostBefore before(files, config.paths.state, has_served(config));
 	const auto facts = facts_of(config.dataplane);
 	if (!facts)
@@ -160,6 +160,8 @@ std::expected<Opening, Failure> open_with_helper(const ConfigSource &source,
 	}
 	if (!leaves_host_alone(source.path, source.flags))
 		stop_forwarding();
+	if (const auto able = check_may_leave_root(); !able)
+		return failed(StartStep::host, able.error());
 	auto opening = NW_TRY(open_parts(source.path, source.flags));
 	auto socket = fork_helper(source, opening.config);
 	if (!socket)
@@ -211,6 +213,7 @@ std::expected<void, Failure> start_and_live(const std::string &config_path, cons
 int run(const std::string &config_path, const ClusterFlags &flags)
 {
 	Notify notify = Notify::from_environment();
+	log::open("neuwerkd", log::Level::info);
 	std::optional<HelperProcess> helper;
 	const auto opening = open_with_helper({config_path, flags, config_sections()}, helper);
 	const auto lived = opening ? start_and_live(config_path, opening->config, notify)

@@ -10,6 +10,8 @@
 #include "controller/host/host.h"
 #include "controller/recovery/joining.h"
 #include "controller/recovery/offline.h"
+#include "daemon/helper/daemon_files.h"
+#include "daemon/helper/ownership.h"
 #include "dataplane/nic/plan.h"
 #include "features/host_conflicts/survey.h"
 #include "features/login/link_login.h"
@@ -53,6 +55,9 @@ int change_files(const std::string &config_path, const ClusterFlags &flags,
 	if (!lock)
 		return refuse_with(lock.error(),
 				   lock.error().kind == ErrorKind::conflict ? exit_running : exit_failed);
+	if (owner_of_directory(config->paths.state).uid != geteuid()) // Root may have copied files there.
+		(void)hand_over_files(*config);
+	const WritingAsDaemon owner(*config);
 	const auto changed = change(files, *config);
 	return changed ? print(*changed) : refuse_with(changed.error(), exit_failed);
 }
@@ -63,7 +68,10 @@ std::string login_advice(Files &files, const std::string &config_path)
 	if (files.read(directory_of(config_path) + "/no-login-link"))
 		return "";
 	const auto config = read_config(files, config_path, {}, config_sections());
-	const auto url = config.and_then([&](const Config &read) { return create_setup_link(files, read); });
+	const auto url = config.and_then([&](const Config &read) {
+		const WritingAsDaemon owner(read);
+		return create_setup_link(files, read);
+	});
 	if (!url)
 		return text("No login link: ", url.error().what, ". Run `neuwerkctl console` later.\n");
 	return text("When neuwerkd runs, this link logs in to the web console once, within ",
@@ -154,6 +162,7 @@ int create_token(const std::string &config_path, const ClusterFlags &flags, cons
 	if (!config)
 		return refuse_with(config.error(), exit_config);
 	const std::string path = token_path_of(*config);
+	const WritingAsDaemon owner(*config);
 	if (const auto added = add_bootstrap_token(files, path, kid, unix_ms(), data_plane_path); !added)
 		return refuse_with(added.error(), exit_failed);
 	if (!data_plane_path.empty())
@@ -172,6 +181,7 @@ int remove_token(const std::string &config_path, const ClusterFlags &flags, cons
 	if (!config)
 		return refuse_with(config.error(), exit_config);
 	const std::string path = token_path_of(*config);
+	const WritingAsDaemon owner(*config);
 	if (const auto removed = remove_bootstrap_token(files, path, kid); !removed)
 		return refuse_with(removed.error(), exit_failed);
 	return print(text("removed bootstrap token ", kid, " from ", path,
@@ -208,6 +218,7 @@ int take_over(const std::string &config_path, const ClusterFlags &flags, const s
 				   exit_usage);
 	if (!config->cluster || config->cluster->join_seeds.empty())
 		return print(text("nothing to choose: ", config_path, " does not set cluster.join_seed\n"));
+	const WritingAsDaemon owner(*config);
 	if (const auto written = choose_take_over(files, *config, *chosen); !written)
 		return refuse_with(written.error(), exit_failed);
 	return print(*chosen == TakeOver::cluster
@@ -222,8 +233,13 @@ int take_over(const std::string &config_path, const ClusterFlags &flags, const s
 
 int restore_records(const std::string &config_path, const ClusterFlags &flags, const Restoration &wanted)
 {
-	if (wanted.only_check) // changes nothing: also beside a neuwerkd that runs
+	if (wanted.only_check) { // changes nothing: also beside a neuwerkd that runs
+		SystemFiles files;
+		std::optional<WritingAsDaemon> owner; // The check copies the records within their directory.
+		if (const auto config = read_config(files, config_path, flags, config_sections()))
+			owner.emplace(*config);
 		return check_restoration(config_path, flags, config_sections(), wanted);
+	}
 	return change_files(config_path, flags, [&wanted](Files &files, const Config &config) {
 		return restore(files, config, wanted, unix_ms());
 	});

@@ -22,7 +22,15 @@ namespace neuwerk {
 namespace {
 
 constexpr uid_t reserved_id = 65530;
+using Capabilities = std::unique_ptr<std::remove_pointer_t<cap_t>, int (*)(void *)>;
 using PasswdBuffer = std::array<char, 4096>;
+
+bool is_permitted(const Capabilities &capabilities, int capability)
+{
+	cap_flag_value_t flag = CAP_CLEAR;
+	cap_get_flag(capabilities.get(), capability, CAP_PERMITTED, &flag);
+	return flag == CAP_SET;
+}
 
 // libcap would change all threads.
 void raise_search_capability()
@@ -67,6 +75,16 @@ bool can_reach(const Account &account, const std::string &directory)
 	return Fd(open(directory.c_str(), O_PATH | O_CLOEXEC)) || errno != EACCES;
 }
 
+Result<> check_may_leave_root()
+{
+	const Capabilities now(cap_get_proc(), cap_free);
+	for (const int capability : {CAP_CHOWN, CAP_SETUID, CAP_SETGID})
+		if (geteuid() == 0 && !is_permitted(now, capability))
+			return fail(ErrorKind::forbidden, "privilege missing: the change to an unprivileged "
+							  "user needs CAP_CHOWN, CAP_SETUID and CAP_SETGID");
+	return {};
+}
+
 Result<> become(const Account &account, std::vector<int> kept)
 {
 	if (account.uid != geteuid() &&
@@ -76,13 +94,8 @@ Result<> become(const Account &account, std::vector<int> kept)
 				 ": it needs CAP_SETUID and CAP_SETGID"));
 	if (account.needs_search)
 		kept.push_back(CAP_DAC_READ_SEARCH);
-	const std::unique_ptr<std::remove_pointer_t<cap_t>, int (*)(void *)> now(cap_get_proc(), cap_free),
-		next(cap_init(), cap_free);
-	std::erase_if(kept, [&](int capability) {
-		cap_flag_value_t is_permitted = CAP_CLEAR;
-		cap_get_flag(now.get(), capability, CAP_PERMITTED, &is_permitted);
-		return is_permitted == CAP_CLEAR;
-	});
+	const Capabilities now(cap_get_proc(), cap_free), next(cap_init(), cap_free);
+	std::erase_if(kept, [&](int capability) { return !is_permitted(now, capability); });
 	for (const int capability : kept)
 		for (const cap_flag_t set : {CAP_PERMITTED, CAP_EFFECTIVE, CAP_INHERITABLE})
 			cap_set_flag(next.get(), set, 1, &capability, CAP_SET);

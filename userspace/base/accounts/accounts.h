@@ -25,6 +25,8 @@ struct Account {
 [[nodiscard]] Account owner_of_directory(const std::string &path);
 [[nodiscard]] bool can_reach(const Account &account, const std::string &directory);
 
+// Fails with forbidden if this process is root, but lacks a capability that the change of user needs.
+[[nodiscard]] Result<> check_may_leave_root();
 // Changes the user for good, and drops all capabilities but `kept`, which also survive an exec. It reaches
 // other threads only in a program that links libpsx.
 [[nodiscard]] Result<> become(const Account &account, std::vector<int> kept);

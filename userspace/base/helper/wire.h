@@ -49,7 +49,7 @@ struct Encoder {
 				if (!value)
 					put(value.error());
 		} else {
-			boost::pfr::for_each_field(value, [this](const auto &field) { put(field); });
+			boost::pfr::for_each_field(value, [&](const auto &field) { put(field); });
 		}
 	}
 };
@@ -94,7 +94,7 @@ public:
 				value = get<typename Type::value_type>();
 		} else {
 			boost::pfr::for_each_field(
-				value, [this]<typename Field>(Field &field) { field = get<Field>(); });
+				value, [&]<typename Field>(Field &field) { field = get<Field>(); });
 		}
 		return value;
 	}

@@ -1,6 +1,7 @@
 // Implements the poller's client with gRPC.
 #include "controller/supervision/poller_client.h"
 
+#include "base/delegated_files.h"
 #include "base/error_codes.h"
 #include "base/text.h"
 #include "controller/supervision/event_position.h"
@@ -87,8 +88,7 @@ struct PollerClient::State {
 	// Most nodes run no proxy, and gRPC would try to connect for ever. Returns false at a stop.
 	bool await_socket()
 	{
-		for (int count = 0; access(socket.c_str(), F_OK) != 0;
-		     count = std::min(count + 1, quick_look_count))
+		for (int count = 0; !file_exists(socket); count = std::min(count + 1, quick_look_count))
 			if (!pause(count < quick_look_count ? reconnect_pause : absent_socket_pause))
 				return false;
 		return true;
@@ -137,7 +137,7 @@ Result<v1::StatusReply> PollerClient::status()
 	if (status.ok())
 		return reply;
 	// A caller that polls for a starting poller need not wait for the back-off.
-	if (status.error_code() == grpc::StatusCode::UNAVAILABLE && access(state_->socket.c_str(), F_OK) == 0)
+	if (status.error_code() == grpc::StatusCode::UNAVAILABLE && file_exists(state_->socket))
 		grpc::experimental::ChannelResetConnectionBackoff(state_->channel.get());
 	return error_of(status, state_->socket);
 }

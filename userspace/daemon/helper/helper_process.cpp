@@ -101,7 +101,6 @@ Result<Fd> fork_helper(const ConfigSource &source, const Config &config)
 
 void resume_helper(const ConfigSource &source, Fd socket)
 {
-	log::open("neuwerkd", log::Level::info);
 	SystemFiles files;
 	const auto config = read_config(files, source.path, source.flags, source.sections);
 	const auto account = config.and_then(hand_over_files);

@@ -3,7 +3,6 @@
 
 #include "api/certificates/tls_material.h"
 #include "base/log.h"
-#include "base/read_limit.h"
 #include "base/text.h"
 #include "daemon/helper/trusted_path.h"
 #include "dataplane/maps/maps.h"
@@ -15,6 +14,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <set>
 
 namespace neuwerk::daemon {
 
@@ -41,58 +41,77 @@ bool is_shared_directory(const Fd &directory)
 				   });
 }
 
-// A directory changes last, so one that belongs to the user may contain that user's hard links.
-Result<> change_owner(const Fd &file, const std::string &path, uid_t uid, bool is_exposed = false,
-		      int depth = 0)
-{
-	struct stat status {};
-	struct statfs system {};
-	if (fstat(file.get(), &status) != 0 || S_ISLNK(status.st_mode) || depth == depth_limit_count)
-		return {};
-	if (S_ISDIR(status.st_mode)) {
-		if (fstatfs(file.get(), &system) == 0 && system.f_type == BPF_FS_MAGIC)
-			return {};
-		std::error_code code;
-		for (std::filesystem::directory_iterator entry(text("/proc/self/fd/", file.get()), code), end;
-		     !code && entry != end; entry.increment(code))
-			NW_TRY(change_owner(Fd(open(entry->path().c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC)),
-					    text(path, '/', entry->path().filename().string()), uid,
-					    status.st_uid == uid, depth + 1));
-	} else if (is_exposed && status.st_nlink > 1) {
-		return {};
-	}
-	if (status.st_uid == uid || fchownat(file.get(), "", uid, -1, AT_EMPTY_PATH) == 0 || errno == EROFS)
-		return {};
-	Error error = system_error("change the owner", path, errno);
-	error.what += error.kind == ErrorKind::forbidden ? ": it needs CAP_CHOWN" : "";
-	return std::unexpected(error);
-}
+class OwnerChange {
+public:
+	explicit OwnerChange(uid_t new_owner) : uid(new_owner) {}
 
-// Below another directory of the daemon, it matters only if root has made it a link to elsewhere.
-Result<> hand_over_directory(const Config &config, const std::string &path, Account &account)
-{
-	const bool is_nested =
-		std::ranges::any_of(daemon_directories(config), std::bind_front(is_below, path));
-	if (!is_nested)
-		(void)make_directories(path); // The component that needs it reports a failure.
-	const Fd directory = open_trusted(path, account.uid);
-	if (!directory)
-		return {};
-	if (is_shared_directory(directory)) {
-		if (path == config.http.tls_directory) // The helper then opens its files.
+	const uid_t uid;
+	std::vector<std::string> tops; // the directories at which a change has begun
+
+	// A directory changes last, so only one that belongs to the user can contain that user's hard links.
+	Result<> change(const Fd &file, const std::string &path, bool is_exposed = false, int depth = 0)
+	{
+		struct stat status {};
+		if (fstat(file.get(), &status) != 0 || depth == depth_limit_count)
 			return {};
-		return fail(ErrorKind::forbidden,
-			    text(path, " is shared with other programs, so it cannot belong to the user of "
-				       "neuwerkd: configure a directory below it"));
+		if (S_ISLNK(status.st_mode))
+			return change_linked_directory(path, depth);
+		if (S_ISDIR(status.st_mode))
+			NW_TRY(change_entries(file, path, status.st_uid == uid, depth));
+		else if (is_exposed && status.st_nlink > 1)
+			return {};
+		if (status.st_uid == uid || is_on_bpffs(file) ||
+		    fchownat(file.get(), "", uid, -1, AT_EMPTY_PATH) == 0 || errno == EROFS)
+			return {};
+		return std::unexpected(system_error("change the owner", path, errno));
 	}
-	NW_TRY(change_owner(directory, path, account.uid));
-	if (!account.needs_search && !can_reach(account, path)) {
-		account.needs_search = true;
-		log::warning(text("neuwerkd can still read every file of this host, because only root can "
-				  "search a directory above ",
-				  path));
+
+private:
+	static bool is_on_bpffs(const Fd &file)
+	{
+		struct statfs system {};
+		return fstatfs(file.get(), &system) == 0 && system.f_type == BPF_FS_MAGIC;
 	}
-	return {};
+	Result<> change_entries(const Fd &directory, const std::string &path, bool is_exposed, int depth)
+	{
+		std::error_code code;
+		for (std::filesystem::directory_iterator entry(text("/proc/self/fd/", directory.get()), code),
+		     end;
+		     !code && entry != end; entry.increment(code))
+			NW_TRY(change(Fd(open(entry->path().c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC)),
+				      text(path, '/', entry->path().filename().string()), is_exposed,
+				      depth + 1));
+		return {};
+	}
+	// Root may have moved a part of the state to another disk.
+	Result<> change_linked_directory(const std::string &path, int depth)
+	{
+		const Fd target = open_trusted(path, uid);
+		struct stat status {};
+		if (fstat(target.get(), &status) != 0 || !S_ISDIR(status.st_mode) ||
+		    is_shared_directory(target) || !visited_.emplace(status.st_dev, status.st_ino).second)
+			return {};
+		tops.push_back(path);
+		return change(target, path, false, depth + 1);
+	}
+
+	std::set<std::pair<dev_t, ino_t>> visited_; // targets of links
+};
+
+Result<> hand_over_directory(const Config &config, const std::string &path, OwnerChange &owner)
+{
+	if (std::ranges::any_of(daemon_directories(config), std::bind_front(is_below, path)))
+		return {};
+	(void)make_directories(path); // The component that needs it reports a failure.
+	const Fd directory = open_trusted(path, owner.uid);
+	if (directory && !is_shared_directory(directory)) {
+		owner.tops.push_back(path);
+		return owner.change(directory, path);
+	}
+	if (!directory || path == config.http.tls_directory) // The helper then opens its files.
+		return {};
+	return fail(ErrorKind::forbidden, text(path, " is shared with other programs, so it cannot belong to "
+						     "the user of neuwerkd: configure a directory below it"));
 }
 
 // The daemon renews a certificate that it has made, also at a configured path.
@@ -106,7 +125,7 @@ void hand_over_own_certificate(const HttpConfig &http, uid_t uid)
 	    !api::is_own_leaf(SystemFiles().read(text("/proc/self/fd/", leaf.get())).value_or("")))
 		return;
 	for (const std::string &path : {paths.ca_path, paths.key_path, paths.certificate_path})
-		(void)change_owner(open_trusted(path, uid), path, uid);
+		(void)OwnerChange(uid).change(open_trusted(path, uid), path);
 }
 
 bool is_shared_map(const std::string &name)
@@ -133,8 +152,15 @@ Result<Account> hand_over_files(const Config &config)
 	if (geteuid() != 0)
 		return account;
 	hand_over_own_certificate(config.http, account.uid);
+	OwnerChange owner(account.uid);
 	for (const std::string &path : daemon_directories(config))
-		NW_TRY(hand_over_directory(config, path, account));
+		NW_TRY(hand_over_directory(config, path, owner));
+	const auto hidden = std::ranges::find_if_not(owner.tops, std::bind_front(can_reach, account));
+	account.needs_search = hidden != owner.tops.end();
+	if (account.needs_search)
+		log::warning(text("neuwerkd can read every file of this host, because only root can search a "
+				  "directory above ",
+				  *hidden));
 	return account;
 }
 

@@ -24,39 +24,7 @@ int socket_option(const Fd &socket, int name)
 	return getsockopt(socket.get(), SOL_SOCKET, name, &value, &bytes) == 0 ? value : -1;
 }
 
-template <typename Method, typename... Arguments>
-auto as_account(const Account &account, Method method, const Arguments &...arguments)
-{
-	const ActingAs acting(account);
-	return (SystemFiles().*method)(arguments...);
-}
-
 } // namespace
-
-Result<std::string> DaemonFiles::read(const std::string &path)
-{
-	return as_account(account_, &SystemFiles::read, path);
-}
-
-Result<> DaemonFiles::write_synced(const std::string &path, std::string_view content)
-{
-	return as_account(account_, &SystemFiles::write_synced, path, content);
-}
-
-Result<> DaemonFiles::rename(const std::string &from, const std::string &to)
-{
-	return as_account(account_, &SystemFiles::rename, from, to);
-}
-
-Result<> DaemonFiles::remove(const std::string &path)
-{
-	return as_account(account_, &SystemFiles::remove, path);
-}
-
-Result<> DaemonFiles::sync_directory(const std::string &path)
-{
-	return as_account(account_, &SystemFiles::sync_directory, path);
-}
 
 std::unexpected<Error> refuse_request(std::string_view what)
 {

@@ -4,6 +4,7 @@
 #include "controller/host/host.h"
 #include "controller/supervision/poller_process.h"
 #include "controller/supervision/run_command.h"
+#include "daemon/helper/daemon_files.h"
 #include "daemon/helper/file_access.h"
 #include "daemon/helper/helper_process.h"
 #include "dataplane/publish/loader.h"
@@ -12,20 +13,6 @@
 #include "proxy/steering/steering.h"
 
 namespace neuwerk::daemon {
-
-// Reads and writes the daemon's directories with the daemon's permissions.
-class DaemonFiles final : public Files {
-public:
-	explicit DaemonFiles(const Account &account) : account_(account) {}
-	Result<std::string> read(const std::string &path) override;
-	Result<> write_synced(const std::string &path, std::string_view content) override;
-	Result<> rename(const std::string &from, const std::string &to) override;
-	Result<> remove(const std::string &path) override;
-	Result<> sync_directory(const std::string &path) override;
-
-private:
-	Account account_;
-};
 
 [[nodiscard]] std::unexpected<Error> refuse_request(std::string_view what);
 

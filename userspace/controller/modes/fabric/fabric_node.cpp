@@ -1,6 +1,7 @@
 // Connects the parts of the fabric node, starts and stops them, and reports their state.
 #include "controller/modes/fabric/fabric_node.h"
 
+#include "base/delegated_files.h"
 #include "base/log.h"
 #include "base/printable.h"
 #include "base/text.h"
@@ -46,12 +47,11 @@ Result<> FabricNode::start(Phase phase)
 void FabricNode::read_separation()
 {
 	const auto saved = context_.files.read(directory_ + separation_file);
-	const auto exists = [](const std::string &path) { return access(path.c_str(), F_OK) == 0; };
 	is_separation_saved_ = saved.has_value();
-	is_separate_ =
-		saved ? *saved != merged_word
-		      : exists(directory_) && std::ranges::any_of(context_.config.gossip.fabrics, exists,
-								  &FabricConfig::node_key_path);
+	is_separate_ = saved ? *saved != merged_word
+			     : file_exists(directory_) &&
+				       std::ranges::any_of(context_.config.gossip.fabrics, file_exists,
+							   &FabricConfig::node_key_path);
 }
 
 Result<> FabricNode::set_separate(bool is_separate)

@@ -2,6 +2,7 @@
 #include "controller/sets/named/list_cache.h"
 
 #include "base/compression.h"
+#include "base/delegated_files.h"
 #include "base/text.h"
 
 #include <unistd.h>
@@ -75,7 +76,7 @@ Result<> ListCache::read()
 
 Result<CachedLists> ListCache::load()
 {
-	if (access(path_.c_str(), F_OK) != 0)
+	if (!file_exists(path_))
 		return saved_;
 	const auto loaded = open().and_then([this] { return read(); });
 	if (loaded)
