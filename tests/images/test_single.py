@@ -98,8 +98,7 @@ class Single(unittest.TestCase):
         self.assertIn("failover", built.read_from_image("/usr/share/neuwerk/manual/index.html", self.folder / "index.html").read_text())
 
     def check_sandbox(self, vm: ImageVm) -> None:
-        held = vm.run("grep ^CapEff: /proc/$(pgrep -x neuwerk-helper)/status")
-        check_processes(vm.run, DAEMON)
+        held = vm.run(f"grep ^CapEff: /proc/{check_processes(vm.run, DAEMON)['neuwerk-helper'].pid}/status")
         names = built.run("capsh", f"--decode={held.split()[1]}").strip().partition("=")[2]
         self.assertEqual({name.removeprefix("cap_") for name in names.split(",")}, CAPABILITIES)
         mounts = dict(line.split()[:2] for line in vm.run(f"findmnt -rnN {DAEMON} -o TARGET,VFS-OPTIONS").splitlines())
