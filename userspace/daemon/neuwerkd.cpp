@@ -1,9 +1,9 @@
 // Puts the parts of neuwerkd together, starts them in order and takes them down in reverse.
 //
 //   no forwarding by the kernel → configuration → lock → the helper, and the change of user →
-//   the poller, on what is pinned → settings of the host → lockout check → corridor → daemon.cpp
+//   the poller, on what is pinned → settings of the host → lockout check → datapath → daemon.cpp
 //
-// Whatever fails before the corridor has touched no packet of this host. What fails later leaves in force
+// Whatever fails before the datapath has touched no packet of this host. What fails later leaves in force
 // what is pinned, and the poller; only a host that never had an appliance is given back.
 #include "daemon/neuwerkd.h"
 
@@ -134,8 +134,8 @@ Result<> live(const std::string &config_path, const Config &config, std::unique_
 std::expected<void, Failure> live_without_ports(const std::string &config_path, const Config &config,
 						StandingPoller &poller, Notify &notify)
 {
-	if (const auto unused = helper::call(helper::PrepareHost{}); !unused)
-		return failed(StartStep::configuration, unused.error());
+	if (const auto checked = helper::call(helper::PrepareHost{}); !checked)
+		return failed(StartStep::configuration, checked.error());
 	const auto lived = live(config_path, config, std::make_unique<IdleEnforcer>(), poller, notify);
 	return lived ? std::expected<void, Failure>() : failed(StartStep::records, lived.error());
 }
