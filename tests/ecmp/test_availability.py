@@ -14,6 +14,7 @@ from functools import partial
 from lab.active_gateways import ActiveGateways, Gateway, policy
 from lab.appliance import main, measured
 from lab.network_daemons import ip
+from lab.suspension import suspended_thread
 from steady_load import DOWNLOADS, SteadyLoad
 
 IS_SOAK = bool(os.environ.get("NW_SOAK"))
@@ -31,6 +32,11 @@ def pause(duration_s: float, count: int, node: Gateway) -> None:
         time.sleep(duration_s)
         os.kill(node.daemon.pid, signal.SIGCONT)
         time.sleep(SETTLING_S)
+
+
+def starve_grants(node: Gateway) -> None:
+    with suspended_thread(node.daemon.pid, "nw-grants"):
+        time.sleep(2)
 
 
 def keep_cores_busy(node: Gateway) -> None:
@@ -86,7 +92,8 @@ def kill(process: str, node: Gateway) -> None:
 
 
 PLANNED = {"restart": Gateway.restart, "upgrade": Gateway.upgrade, "reload": lambda node: os.kill(node.daemon.pid, signal.SIGHUP),
-           "short_pauses": partial(pause, 0.3, 5), "long_pause": partial(pause, 2, 1), "busy_cores": keep_cores_busy, "drain_end": end_drain}
+           "short_pauses": partial(pause, 0.3, 5), "long_pause": partial(pause, 2, 1), "starved_grants": starve_grants,
+           "busy_cores": keep_cores_busy, "drain_end": end_drain}
 WITHDRAWING = {"drain": lambda node: (drain(node), end_drain(node)), **{f"lost_{side}_link": partial(lose_link, side) for side in ("inside", "outside")},
                **{f"{process}_{how.__name__}": partial(how, process) for how in (kill, hang) for process in ("daemon", "poller", "bird", "announcer")},
                "new_disk": replace_disk}
@@ -133,7 +140,7 @@ class Availability(unittest.TestCase):
 
 
 ALL = [(count, event) for count in (1, 2, 3) for event in (PLANNED if count == 1 else PLANNED | WITHDRAWING)]
-for case in ALL if IS_SOAK else [(2, "restart"), (2, "long_pause"), (2, "drain_end")]:
+for case in ALL if IS_SOAK else [(2, "restart"), (2, "long_pause"), (2, "starved_grants"), (2, "drain_end")]:
     setattr(Availability, "test_{}_{}".format(*case), lambda self, case=case: self.check(*case))
 
 if __name__ == "__main__":

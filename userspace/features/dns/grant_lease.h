@@ -44,13 +44,14 @@ public:
 		until_ns_ = ended;
 		recovered_ = now + recovery_time;
 	}
-	void renew(Instant now)
+	// This node has adopted the grants that arrived before `current_at`.
+	void renew(Instant current_at, Instant now)
 	{
 		if (renewed_ != Instant() && now - renewed_ > lifetime)
 			note_miss(now);
-		renewed_ = now;
-		if (now >= recovered_)
-			until_ns_ = static_cast<__u64>((now + lifetime).time_since_epoch() /
+		renewed_ = current_at;
+		if (current_at >= recovered_)
+			until_ns_ = static_cast<__u64>((current_at + lifetime).time_since_epoch() /
 						       std::chrono::nanoseconds(1));
 	}
 

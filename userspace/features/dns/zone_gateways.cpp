@@ -73,11 +73,20 @@ Instant ZoneGateways::renew_lease()
 		lease_->release();
 		return Instant::max();
 	}
+	const Instant now = context_.clock.now();
 	if (has_joined_)
-		lease_->renew(context_.clock.now());
+		messages_.post_like_request(*link(), Message::kGrants, [this, now] { finish_renewal(now); });
 	else
 		lease_->end();
-	return context_.clock.now() + GrantLease::renewal_period;
+	return now + GrantLease::renewal_period;
+}
+
+// A renewal passes the same threads as a grant, so the lease ends if one of them falls behind.
+void ZoneGateways::finish_renewal(Instant begun_at)
+{
+	const std::lock_guard lock(mutex_);
+	if (lease_ && has_gateways_)
+		lease_->renew(begun_at, context_.clock.now());
 }
 
 void ZoneGateways::start(names::Grants &grants)
@@ -99,6 +108,7 @@ void ZoneGateways::stop()
 	const std::lock_guard lock(mutex_);
 	if (lease_ && lease_->is_limited())
 		lease_->end();
+	lease_.reset();
 }
 
 Link *ZoneGateways::link() const
@@ -117,6 +127,8 @@ void ZoneGateways::run(const std::stop_token &stop)
 		std::unique_lock lock(mutex_);
 		if (context_.clock.now() >= collects_until_.load())
 			stop_collecting();
+		if (wake_at_ != Instant())
+			delivery_.postpone(std::max<Duration>(context_.clock.now() - wake_at_, {}));
 		delivery_.tick(context_.clock.now());
 		note_change();
 		wake_at_ = std::min({refresh_due, renew_lease(), delivery_.deadline()});
@@ -182,6 +194,10 @@ void ZoneGateways::send(const std::vector<fabric::NodeId> &members, names::Grant
 	message.mutable_grants()->set_serial(serial);
 	message.mutable_grants()->set_grants(grants);
 	messages_.send(*link(), members, message);
+	link()->post([this, serial](fabric::Fabric &) {
+		const std::lock_guard lock(mutex_);
+		delivery_.on_sent(serial, context_.clock.now());
+	});
 }
 
 void ZoneGateways::on_response(fabric::NodeId from, const Response &response)

@@ -55,6 +55,7 @@ private:
 
 	// zone_gateways.cpp
 	void run(const std::stop_token &stop);
+	void finish_renewal(Instant begun_at);
 	void refresh_members(const Link &link);
 	void send(const std::vector<fabric::NodeId> &members, names::GrantDelivery::Serial serial,
 		  const std::string &grants);

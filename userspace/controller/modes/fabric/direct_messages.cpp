@@ -3,11 +3,15 @@
 
 #include "base/error_codes.h"
 
+#include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
-#include <boost/asio/thread_pool.hpp>
+#include <google/protobuf/descriptor.h>
 #include <google/protobuf/unknown_field_set.h>
+#include <pthread.h>
 
 #include <algorithm>
+#include <thread>
 
 namespace neuwerk::daemon {
 
@@ -15,7 +19,17 @@ class DirectMessages::Workers {
 public:
 	static constexpr std::size_t request_limit_count = 64, task_limit_count = 65'536;
 
-	explicit Workers(std::size_t thread_count) : pool_(thread_count) {}
+	Workers(std::size_t thread_count, const std::string &name)
+	{
+		constexpr std::size_t name_limit_bytes = 15;
+		while (threads_.size() < thread_count)
+			pthread_setname_np(threads_.emplace_back([this] { tasks_.run(); }).native_handle(),
+					   ("nw-" + name).substr(0, name_limit_bytes).c_str());
+	}
+	~Workers()
+	{
+		stop();
+	}
 
 	// Drops the task if `limit_count` tasks are unfinished.
 	void post(std::size_t limit_count, std::function<void()> task)
@@ -23,20 +37,22 @@ public:
 		if (unfinished_count_ >= limit_count)
 			return;
 		unfinished_count_++;
-		boost::asio::post(pool_, [this, task = std::move(task)] {
+		boost::asio::post(tasks_, [this, task = std::move(task)] {
 			task();
 			unfinished_count_--;
 		});
 	}
 	void stop()
 	{
-		pool_.stop();
-		pool_.join();
+		tasks_.stop();
+		threads_.clear();
 	}
 
 private:
 	std::atomic<std::size_t> unfinished_count_ = 0;
-	boost::asio::thread_pool pool_;
+	boost::asio::io_context tasks_;
+	boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work_{tasks_.get_executor()};
+	std::vector<std::jthread> threads_;
 };
 
 DirectMessages::DirectMessages()
@@ -70,10 +86,13 @@ void DirectMessages::send(const Link &link, std::vector<fabric::NodeId> members,
 
 void DirectMessages::start()
 {
-	shared_workers_ = std::make_shared<Workers>(1);
+	shared_workers_ = std::make_shared<Workers>(1, "requests");
 	for (auto &[kind, each] : handlers_)
-		each.workers = each.own_thread_count == 0 ? shared_workers_
-							  : std::make_shared<Workers>(each.own_thread_count);
+		each.workers = each.own_thread_count == 0
+				       ? shared_workers_
+				       : std::make_shared<Workers>(
+						 each.own_thread_count,
+						 Message::descriptor()->FindFieldByNumber(kind)->name());
 }
 
 void DirectMessages::stop()
@@ -86,6 +105,13 @@ void DirectMessages::stop()
 void DirectMessages::post(std::function<void()> task)
 {
 	shared_workers_->post(Workers::task_limit_count, std::move(task));
+}
+
+void DirectMessages::post_like_request(const Link &link, Message::KindCase kind, std::function<void()> task)
+{
+	link.post([&found = handlers_.at(kind), task = std::move(task)](fabric::Fabric &) {
+		found.workers->post(Workers::request_limit_count, task);
+	});
 }
 
 void DirectMessages::receive(Link &link, fabric::NodeId from, std::string_view bytes)

@@ -34,6 +34,8 @@ public:
 	void receive(Link &link, fabric::NodeId from, std::string_view bytes); // on the fabric's thread
 	// Runs a quick task on the shared thread, for a caller that must not wait for a Link. Needs start().
 	void post(std::function<void()> task);
+	// Runs a quick task where a request of this kind would run if it arrived now. Does not wait.
+	void post_like_request(const Link &link, Message::KindCase kind, std::function<void()> task);
 
 	[[nodiscard]] static Response response_of(const Result<std::string> &body);
 

@@ -45,6 +45,19 @@ Ticket GrantDelivery::add(std::string_view grants, Instant now)
 	return ticket;
 }
 
+void GrantDelivery::on_sent(Serial serial, Instant now)
+{
+	for (auto &[id, member] : members_)
+		if (member.open_serial == serial)
+			member.sent_at = now;
+}
+
+void GrantDelivery::postpone(Duration pause)
+{
+	for (auto &[id, member] : members_)
+		member.sent_at += pause;
+}
+
 void GrantDelivery::on_confirmed(MemberId id, Serial serial, Instant now)
 {
 	const auto found = members_.find(id);

@@ -42,6 +42,10 @@ public:
 	void set_collecting(bool is_collecting, Instant now);
 	// Returns 0 if no member needs the grants, or if the next batch is full.
 	[[nodiscard]] Ticket add(std::string_view grants, Instant now);
+	// The message has left this node. A member's time counts from now.
+	void on_sent(Serial serial, Instant now);
+	// This node has not run for so long, and could not read a confirmation.
+	void postpone(Duration pause);
 	void on_confirmed(MemberId member, Serial serial, Instant now);
 	void tick(Instant now);
 	[[nodiscard]] Instant deadline() const;

@@ -153,6 +153,21 @@ TEST_CASE("no batch waits for a member that declines or leaves, and a restarted 
 	CHECK(node.sent.back().grants == "c");
 }
 
+TEST_CASE("a member's time excludes the delays of this node")
+{
+	Sender node;
+	const Ticket ticket = node.delivery.add("a", node.now);
+	node.wait(150ms);
+	node.delivery.on_sent(node.sent.back().serial, node.now);
+	node.wait(150ms);
+	node.now += 2s;
+	node.delivery.postpone(2s);
+	node.wait(49ms);
+	CHECK(node.ended.empty());
+	node.wait(1ms);
+	CHECK(node.ended.contains(ticket));
+}
+
 TEST_CASE("the next batch has a limit")
 {
 	Sender node;

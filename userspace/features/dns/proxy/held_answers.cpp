@@ -48,8 +48,11 @@ void HeldAnswers::on_delivered(Ticket ticket, bool is_confirmed)
 	}
 }
 
+// The wait of an answer begins again after a pause, but only once.
 void HeldAnswers::tick()
 {
+	if (deadline() < wire_.now() - pause_threshold && answers_.begin()->second.since >= resumed_at_)
+		resumed_at_ = wire_.now();
 	while (deadline() <= wire_.now())
 		on_delivered(answers_.begin()->first, false);
 }
@@ -57,8 +60,10 @@ void HeldAnswers::tick()
 // The first answer of a ticket is older than the first answer of any later ticket.
 Instant HeldAnswers::deadline() const
 {
-	return answers_.empty() ? Instant::max()
-				: std::max(answers_.begin()->second.since, zone_->starts_at()) + timeout_;
+	return answers_.empty()
+		       ? Instant::max()
+		       : std::max({answers_.begin()->second.since, zone_->starts_at(), resumed_at_}) +
+				 timeout_;
 }
 
 } // namespace neuwerk::names

@@ -37,6 +37,9 @@ class HeldAnswers {
 public:
 	static constexpr std::size_t limit_count = 4096; // Further answers leave at once, unconfirmed.
 
+	// A tick that is later than this follows a pause of the process, in which no grant could leave.
+	static constexpr Duration pause_threshold = std::chrono::milliseconds(100);
+
 	// Without a zone, no answer waits.
 	HeldAnswers(Wire &wire, Zone *zone, Duration timeout) : wire_(wire), zone_(zone), timeout_(timeout) {}
 
@@ -73,6 +76,7 @@ private:
 	std::vector<Grant> undelivered_;
 	std::map<Address, Ticket> in_transit_; // The zone bounds the grants that it has accepted.
 	std::multimap<Ticket, Answer> answers_;
+	Instant resumed_at_; // the end of the last pause
 	WaitCounts counts_;
 };
 

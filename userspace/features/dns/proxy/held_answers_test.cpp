@@ -85,6 +85,17 @@ TEST_CASE("an answer leaves at its timeout, or at once if too many wait, and is 
 	CHECK(node.world.proxy->counts().zone_waits.unconfirmed == HeldAnswers::limit_count + 1);
 }
 
+TEST_CASE("an answer waits again after one pause of the process, but not after a second")
+{
+	Gateway node;
+	REQUIRE(!node.ask("a.example", web));
+	for (const std::size_t reply_count : {0U, 1U}) {
+		node.world.time += 2s;
+		node.world.proxy->tick();
+		CHECK(node.world.replies.size() == reply_count);
+	}
+}
+
 TEST_CASE("no answer waits without other gateways, or for an address that no rule depends on")
 {
 	Gateway node;
