@@ -1,4 +1,5 @@
 """Tests the poller's workers in generic mode: their number, their priority, and their ring buffers."""
+import collections
 import contextlib
 import os
 import signal
@@ -25,7 +26,7 @@ sender.setsockopt(socket.IPPROTO_UDP, 103, 100)
 for port in itertools.cycle(range(1024, 65536)):
     sender.sendto(bytes(6000), ("198.51.100.201", port))
 """
-# It begins 20,000 flows a second at an even rate. That can use up the share of the flow table that its address has.
+# It begins 20,000 flows a second at an even rate. A limit for its address keeps the flow table from filling.
 STEADY = """
 import itertools, socket, time
 sender = socket.socket(type=socket.SOCK_DGRAM)
@@ -49,7 +50,7 @@ class Workers(LiveTest):
     @classmethod
     def make(cls):
         made = Appliance("workers", ports=[{**port, "mode": "generic"} for port in PORTS["two-arm"]], flow_lines=1 << 18,
-                         miss_rate={"per_second": 10_000_000, "burst": 1_000_000})
+                         miss_rate={"per_second": 10_000_000, "burst": 1_000_000}, admission={"max_active_flows_per_source": 30_000})
         made.config["dns"] = {"upstreams": [FAR]}
         return made
 
@@ -85,10 +86,12 @@ class Workers(LiveTest):
                     client.sendto(bytes([number]), (FAR, PORT))
             between()
             arrived = {}
-            for _ in range(3 * FLOWS):
-                payload, sender = server.recvfrom(10)
-                arrived[sender] = arrived.get(sender, b"") + payload
-        self.assertEqual(list(arrived.values()), [b"123"] * FLOWS)
+            with contextlib.suppress(TimeoutError):
+                for _ in range(3 * FLOWS):
+                    payload, sender = server.recvfrom(10)
+                    arrived[sender] = arrived.get(sender, b"") + payload
+        if (payloads := collections.Counter(arrived.values())) != {b"123": FLOWS}:
+            self.fail(f"{payloads}; verdicts: {+collections.Counter(self.appliance.counters())}")
 
     @staticmethod
     def wake_ups(thread):
