@@ -112,7 +112,19 @@ class Privileges(unittest.TestCase):
         script = f"mount -t tmpfs tmpfs /var/tmp; {BINARIES}/neuwerkd --config {appliance.write_config()}; echo $? $(stat -c %u /var/tmp)"
         done = appliance.gate.run("unshare", "--mount", "timeout", 20, "sh", "-c", script)
         self.assertEqual(done.stdout, "77 0\n")
-        self.assertIn("/var/tmp is shared with other programs", done.stderr)
+        self.assertIn("/var/tmp holds programs, configuration or other shared files", done.stderr)
+
+    def test_the_directory_of_the_configuration_stays_roots(self):
+        appliance = self.enterContext(Appliance("privileges", start=False, run_poller=False))
+        paths, link = appliance.config["paths"], appliance.directory / "elsewhere/config.yaml"
+        link.parent.mkdir()
+        link.symlink_to(appliance.write_config())
+        for state in (appliance.directory, link.parent):
+            appliance.config["paths"] = paths | {"state": str(state)}
+            appliance.write_config()
+            done = appliance.gate.run("timeout", 10, BINARIES / "neuwerkd", "--config", link)
+            self.assertEqual((done.returncode, state.stat().st_uid, link.stat().st_uid), (77, 0, 0), done.stderr)
+            self.assertIn(f"{state} holds programs, configuration", done.stderr)
 
 
 if __name__ == "__main__":

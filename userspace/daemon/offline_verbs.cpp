@@ -56,7 +56,7 @@ int change_files(const std::string &config_path, const ClusterFlags &flags,
 		return refuse_with(lock.error(),
 				   lock.error().kind == ErrorKind::conflict ? exit_running : exit_failed);
 	if (owner_of_directory(config->paths.state).uid != geteuid()) // Root may have copied files there.
-		(void)hand_over_files(*config);
+		(void)hand_over_files(*config, config_path);
 	const WritingAsDaemon owner(*config);
 	const auto changed = change(files, *config);
 	return changed ? print(*changed) : refuse_with(changed.error(), exit_failed);

@@ -79,7 +79,7 @@ Fd await_previous_helper(const Config &config, const Account &account)
 
 Result<Fd> fork_helper(const ConfigSource &source, const Config &config)
 {
-	const Account account = NW_TRY(hand_over_files(config));
+	const Account account = NW_TRY(hand_over_files(config, source.path));
 	std::array<int, 2> ends{};
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0)
 		return std::unexpected(system_error("create", "the socket of the helper", errno));
@@ -103,7 +103,7 @@ void resume_helper(const ConfigSource &source, Fd socket)
 {
 	SystemFiles files;
 	const auto config = read_config(files, source.path, source.flags, source.sections);
-	const auto account = config.and_then(hand_over_files);
+	const auto account = config.and_then(std::bind_back(hand_over_files, source.path));
 	if (!account)
 		end_helper(account.error());
 	log::open("neuwerkd", config->log_level);

@@ -3,6 +3,7 @@
 
 #include "api/certificates/tls_material.h"
 #include "base/log.h"
+#include "base/own_directory.h"
 #include "base/text.h"
 #include "daemon/helper/trusted_path.h"
 #include "dataplane/maps/maps.h"
@@ -22,23 +23,21 @@ namespace {
 
 constexpr int depth_limit_count = 16;
 
-// The owner of one of these could replace the files of other programs.
-bool is_shared_directory(const Fd &directory)
+// The owner of one of these could replace the files of other programs, or what root reads and runs.
+std::vector<std::filesystem::path> shared_directories(const std::string &config_path)
 {
-	struct stat own {};
-	if (fstat(directory.get(), &own) != 0)
-		return true;
-	return std::ranges::any_of(std::array{"/",          "/dev/shm", "/etc",           "/etc/neuwerk",
-					      "/etc/pki",   "/etc/ssl", "/etc/ssl/certs", "/etc/ssl/private",
-					      "/home",      "/mnt",     "/opt",           "/root",
-					      "/run",       "/srv",     "/tmp",           "/usr",
-					      "/usr/local", "/var",     "/var/cache",     "/var/lib",
-					      "/var/log",   "/var/tmp"},
-				   [&](const char *path) {
-					   struct stat shared {};
-					   return stat(path, &shared) == 0 && shared.st_dev == own.st_dev &&
-						  shared.st_ino == own.st_ino;
-				   });
+	std::vector<std::filesystem::path> all{"/",          "/dev/shm", "/etc",           "/etc/neuwerk",
+					       "/etc/pki",   "/etc/ssl", "/etc/ssl/certs", "/etc/ssl/private",
+					       "/home",      "/mnt",     "/opt",           "/root",
+					       "/run",       "/srv",     "/tmp",           "/usr",
+					       "/usr/local", "/var",     "/var/cache",     "/var/lib",
+					       "/var/log",   "/var/tmp"};
+	std::error_code code;
+	for (auto path : {std::filesystem::absolute(config_path, code),
+			  std::filesystem::canonical(config_path, code), own_directory() / "neuwerkd"})
+		while (path.has_relative_path())
+			all.push_back(path = path.parent_path());
+	return all;
 }
 
 class OwnerChange {
@@ -47,7 +46,15 @@ public:
 
 	const uid_t uid;
 	std::vector<std::string> tops; // the directories at which a change has begun
+	std::vector<std::filesystem::path> shared;
 
+	[[nodiscard]] bool is_shared(const Fd &directory) const
+	{
+		std::error_code code;
+		return std::ranges::any_of(shared, [&](const auto &path) {
+			return equivalent(path, text("/proc/self/fd/", directory.get()), code);
+		});
+	}
 	// A directory changes last, so only one that belongs to the user can contain that user's hard links.
 	Result<> change(const Fd &file, const std::string &path, bool is_exposed = false, int depth = 0)
 	{
@@ -88,8 +95,8 @@ private:
 	{
 		const Fd target = open_trusted(path, uid);
 		struct stat status {};
-		if (fstat(target.get(), &status) != 0 || !S_ISDIR(status.st_mode) ||
-		    is_shared_directory(target) || !visited_.emplace(status.st_dev, status.st_ino).second)
+		if (fstat(target.get(), &status) != 0 || !S_ISDIR(status.st_mode) || is_shared(target) ||
+		    !visited_.emplace(status.st_dev, status.st_ino).second)
 			return {};
 		tops.push_back(path);
 		return change(target, path, false, depth + 1);
@@ -104,14 +111,15 @@ Result<> hand_over_directory(const Config &config, const std::string &path, Owne
 		return {};
 	(void)make_directories(path); // The component that needs it reports a failure.
 	const Fd directory = open_trusted(path, owner.uid);
-	if (directory && !is_shared_directory(directory)) {
+	if (directory && !owner.is_shared(directory)) {
 		owner.tops.push_back(path);
 		return owner.change(directory, path);
 	}
 	if (!directory || path == config.http.tls_directory) // The helper then opens its files.
 		return {};
-	return fail(ErrorKind::forbidden, text(path, " is shared with other programs, so it cannot belong to "
-						     "the user of neuwerkd: configure a directory below it"));
+	return fail(ErrorKind::forbidden,
+		    text(path, " holds programs, configuration or other shared files, so it cannot belong to "
+			       "the user of neuwerkd: configure a directory below it"));
 }
 
 // The daemon renews a certificate that it has made, also at a configured path.
@@ -146,13 +154,14 @@ std::vector<std::string> daemon_directories(const Config &config)
 	return all;
 }
 
-Result<Account> hand_over_files(const Config &config)
+Result<Account> hand_over_files(const Config &config, const std::string &config_path)
 {
 	Account account = daemon_account();
 	if (geteuid() != 0)
 		return account;
 	hand_over_own_certificate(config.http, account.uid);
 	OwnerChange owner(account.uid);
+	owner.shared = shared_directories(config_path);
 	for (const std::string &path : daemon_directories(config))
 		NW_TRY(hand_over_directory(config, path, owner));
 	const auto hidden = std::ranges::find_if_not(owner.tops, std::bind_front(can_reach, account));
