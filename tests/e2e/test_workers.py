@@ -1,9 +1,12 @@
 """Tests the poller's workers in generic mode: their number, their priority, and their ring buffers."""
 import collections
 import contextlib
+import ctypes
+import mmap
 import os
 import signal
 import socket
+import struct
 import subprocess
 import sys
 import time
@@ -18,6 +21,8 @@ from lab.suspension import suspend
 PORT, FLOWS = 7700, 64
 CORES = sorted(os.sched_getaffinity(0))
 WORKER_LIMIT = 8
+LIBBPF = ctypes.CDLL("libbpf.so.1")
+SLOW_PATH_OFFSETS = {"ring_workers": 24, "pausing_workers": 28}  # in struct nw_slow_path, which a pinned map keeps stable
 # It fills the rings while the poller has no core, with merged packets that each begin a flow.
 FLOOD = """
 import itertools, socket
@@ -26,13 +31,14 @@ sender.setsockopt(socket.IPPROTO_UDP, 103, 100)
 for port in itertools.cycle(range(1024, 65536)):
     sender.sendto(bytes(6000), ("198.51.100.201", port))
 """
-# It begins 20,000 flows a second at an even rate. A limit for its address keeps the flow table from filling.
+# It begins 50,000 flows a second at an even rate, which leaves enough if it gets only a part of a core.
+# A limit for its address keeps the flow table from filling.
 STEADY = """
 import itertools, socket, time
 sender = socket.socket(type=socket.SOCK_DGRAM)
 sender.bind(("10.0.0.77", 0))
 for address, port in itertools.product(range(202, 250), range(1024, 65536)):
-    due = time.perf_counter() + 50e-6
+    due = time.perf_counter() + 20e-6
     sender.sendto(b"", (f"198.51.100.{address}", port))
     while time.perf_counter() < due:
         pass
@@ -62,8 +68,10 @@ class Workers(LiveTest):
         return [pid, *(thread for thread, name in self.threads(pid).items() if name.startswith("nw-worker-"))]
 
     def slow_path(self, field):
-        done = subprocess.run(["bpftool", "map", "dump", "pinned", self.appliance.bpffs / "slow_path"], capture_output=True, text=True, check=True)
-        return int(done.stdout.partition(f'"{field}":')[2].partition(",")[0])
+        """Reads the map's memory, because a pause on a busy machine is over before bpftool has started."""
+        with (open(LIBBPF.bpf_obj_get(bytes(self.appliance.bpffs / "slow_path")), "rb", buffering=0) as pinned,
+              mmap.mmap(pinned.fileno(), mmap.PAGESIZE, prot=mmap.PROT_READ) as memory):
+            return struct.unpack_from("I", memory, SLOW_PATH_OFFSETS[field])[0]
 
     def confine(self, pid, cores):
         for thread in self.threads(pid):
@@ -146,6 +154,8 @@ class Workers(LiveTest):
         pid = self.appliance.poller_pid()
 
         def stopped_in_pause():
+            if not self.slow_path("pausing_workers"):  # A stop would interrupt the measurement that leads to a pause.
+                return None
             suspend(pid)
             return self.slow_path("pausing_workers") or os.kill(pid, signal.SIGCONT)
         with self.steady_load():
