@@ -158,6 +158,8 @@ class SeveralGateways(unittest.TestCase):
         run(site.client, "curl --fail --fail-early --silent --max-time 10 --interface 10.0.1.10 -H 'Connection: close' "
                          f"--resolve deb.debian.org:80:{FAR} 'http://deb.debian.org/[1-60]'")
         for node in site.nodes:
+            # The first members of a new fabric catch up for 10 to 13 s, because none of them is up to date.
+            await_output(node, "neuwerkctl ready && neuwerkctl policy get", "source_groups")
             self.assertEqual([each["name"] for each in json.loads(run(node, "neuwerkctl -o json status"))["checks"] if not each["ok"]], [])
 
 
