@@ -127,8 +127,8 @@ void ZoneGateways::run(const std::stop_token &stop)
 		std::unique_lock lock(mutex_);
 		if (context_.clock.now() >= collects_until_.load())
 			stop_collecting();
-		if (wake_at_ != Instant())
-			delivery_.postpone(std::max<Duration>(context_.clock.now() - wake_at_, {}));
+		if (const Instant now = context_.clock.now(); wake_at_ != Instant() && now > wake_at_)
+			delivery_.postpone(now - wake_at_, now);
 		delivery_.tick(context_.clock.now());
 		note_change();
 		wake_at_ = std::min({refresh_due, renew_lease(), delivery_.deadline()});

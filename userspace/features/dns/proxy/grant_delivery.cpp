@@ -52,10 +52,11 @@ void GrantDelivery::on_sent(Serial serial, Instant now)
 			member.sent_at = now;
 }
 
-void GrantDelivery::postpone(Duration pause)
+void GrantDelivery::postpone(Duration pause, Instant now)
 {
+	// Another thread may have sent a batch during the pause.
 	for (auto &[id, member] : members_)
-		member.sent_at += pause;
+		member.sent_at = std::min(member.sent_at + pause, now);
 }
 
 void GrantDelivery::on_confirmed(MemberId id, Serial serial, Instant now)

@@ -45,7 +45,7 @@ public:
 	// The message has left this node. A member's time counts from now.
 	void on_sent(Serial serial, Instant now);
 	// This node has not run for so long, and could not read a confirmation.
-	void postpone(Duration pause);
+	void postpone(Duration pause, Instant now);
 	void on_confirmed(MemberId member, Serial serial, Instant now);
 	void tick(Instant now);
 	[[nodiscard]] Instant deadline() const;

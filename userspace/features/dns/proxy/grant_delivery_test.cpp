@@ -161,8 +161,19 @@ TEST_CASE("a member's time excludes the delays of this node")
 	node.delivery.on_sent(node.sent.back().serial, node.now);
 	node.wait(150ms);
 	node.now += 2s;
-	node.delivery.postpone(2s);
+	node.delivery.postpone(2s, node.now);
 	node.wait(49ms);
+	CHECK(node.ended.empty());
+	node.wait(1ms);
+	CHECK(node.ended.contains(ticket));
+}
+
+TEST_CASE("a pause before a batch was sent does not add to a member's time")
+{
+	Sender node;
+	const Ticket ticket = node.delivery.add("a", node.now);
+	node.delivery.postpone(2s, node.now);
+	node.wait(199ms);
 	CHECK(node.ended.empty());
 	node.wait(1ms);
 	CHECK(node.ended.contains(ticket));
