@@ -106,6 +106,9 @@ class MergedUploads(ServiceTest):
         self.assertEqual(self.count(self.appliance.internet, "TcpInCsumErrors"), 0)
 
     def test_the_poller_sends_a_merged_packet_once(self) -> None:
+        # Linux merges only two segments on a slow path, such as one through an emulated guest.
+        self.client.run("sysctl", "-w", "net.ipv4.tcp_min_tso_segs=16", check=True)
+        self.addCleanup(self.client.run, "sysctl", "-w", "net.ipv4.tcp_min_tso_segs=2", check=True)
         for address, frame in itertools.product(ADDRESSES, (plain, chunked)):
             before = self.appliance.counters()
             self.assert_arrives(frame(bytes(2_000_000)), address=address)
