@@ -239,6 +239,7 @@ class OneSubnet(Case):
         self.ec2.faults.is_throttled = True
         self.ec2.expire_credentials()
         before = self.ec2.count("ReplaceRoute", 503)
+        connections.add_young()
         self.ec2.terminate(self.pair.instances[1])
         self.await_true(lambda: self.ec2.count("ReplaceRoute", 503) >= before + 3, "three attempts")
         self.ec2.faults = Faults()
