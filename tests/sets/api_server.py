@@ -8,6 +8,7 @@ import ssl
 import subprocess
 import tempfile
 import threading
+import time
 from pathlib import Path
 from typing import Any, Self
 
@@ -18,6 +19,7 @@ from publisher import Json
 PROGRAMS = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "neuwerk/kubernetes/bin"
 URL, ETCD = "https://127.0.0.1:6443", "http://127.0.0.1:2379"
 START_TIMEOUT_S = 90
+IDLE_LIMIT_S = 60  # kube-apiserver closes a connection that is idle for 90 s.
 
 
 class ApiServer(contextlib.ExitStack):
@@ -84,12 +86,13 @@ class ApiServer(contextlib.ExitStack):
 
     def request(self, method: str, path: str, body: Json | None = None) -> Any:
         """Each thread keeps one connection to the running server."""
-        if getattr(self.local, "server", None) is not self.server:
+        if getattr(self.local, "server", None) is not self.server or time.monotonic() > self.local.used_at + IDLE_LIMIT_S:
             connection = http.client.HTTPSConnection("127.0.0.1", 6443, timeout=30, context=ssl.create_default_context(cafile=self.ca_file))
             with self.host.entered():
                 connection.connect()
             self.callback(connection.close)
             self.local.server, self.local.connection = self.server, connection
+        self.local.used_at = time.monotonic()
         kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
         self.local.connection.request(method, path, body and json.dumps(body), {"Authorization": "Bearer admintoken", "Content-Type": kind})
         reply = self.local.connection.getresponse()
