@@ -232,7 +232,7 @@ ConfigKeys dns_keys(Config &config)
 		{"dns.check_server_names", setting::flag(out.resolvers.checks_server_names), "Enables the [TLS server name check](../policy/dns.md#server-names)."},
 	}), hidden_if(is_off, close_keys(out)), hidden_if(is_off, {
 		{"dns.fabric", setting::parsed(out.fabric, "name or `none`", std::bind_front(parse_fabric_name, std::cref(config))).shows(out.fabric.empty() ? "none" : yaml_scalar(out.fabric)), "Fabric over which nodes share grants. `none` disables sharing.", {.fallback = "the first [fabric](#fabrics)", .after = "dns.check_server_names"}},
-		{"dns.grant_wait_ms", setting::number(proxy.grant_wait_ms, 0, 2000), "Time for which an answer [waits for the other gateways](../policy/dns.md#several-gateways) of the zone. 0 sends answers at once."},
+		{"dns.grant_wait_ms", setting::number(proxy.grant_wait_ms, 0, 2000), "Timeout for an answer that [waits for the other gateways](../policy/dns.md#several-gateways) of the zone. 0 sends answers at once."},
 	})});
 	// clang-format on
 }
